@@ -29,7 +29,8 @@ public final class RequestLocks {
 
   /** The shards of the command's keys; all shards if it demands them. */
   public long shardSet() {
-    if (request.command().has(CommandFlags.ALL_SHARDS)) {
+    // A script never has this flag, and finding its flags is expensive.
+    if (!request.command().runsScript() && request.hasFlag(CommandFlags.ALL_SHARDS)) {
       return request.keyspace().allShards();
     }
     ShardSet set = new ShardSet();

@@ -75,6 +75,36 @@ class ClusterTablesTest extends TwoNodes {
   }
 
   @Test
+  @Integration
+  void views_existOnAllNodes_andReadAllNodes() {
+    for (String tag : List.of("a", "b")) {
+      call(first, "EVENT.APPEND e{" + tag + "} x");
+      call(first, "TS.ADD s{" + tag + "} 1000 1 LABELS l v");
+    }
+    assertThat(sql(first, "1", "a", "CREATE TABLE a AS SELECT 7 AS n")).isEqualTo("1");
+    assertThat(sql(first, "0", "CREATE VIEW a AS SELECT 1")).contains("already a table");
+    assertThat(sql(first, "0", "CREATE VIEW h AS SELECT * FROM hashes('h:*')")).isEqualTo("OK");
+    assertThat(sql(first, "1", "a", "CREATE VIEW b AS SELECT __key FROM h JOIN a USING (n)"))
+        .isEqualTo("OK");
+    for (Hydrion node : List.of(first, second)) {
+      assertThat(sql(node, "0", "SELECT COUNT(DISTINCT n) FROM h")).endsWith("[[9000]]]");
+      assertThat(sql(node, "1", "a", "TABLE b")).endsWith("[[h:7]]]");
+      assertThat(sql(node, "0", "SELECT COUNT(*) FROM events('e*')")).endsWith("[[2]]]");
+      assertThat(sql(node, "0", "SELECT COUNT(*) FROM events('e{a}')")).endsWith("[[1]]]");
+      assertThat(sql(node, "0", "SELECT COUNT(l) FROM series('l=v') WHERE __time < '1971-01-01'"))
+          .endsWith("[[2]]]");
+    }
+    assertThat(sql(second, "0", "DROP VIEW b")).isEqualTo("OK");
+    assertThat(sql(first, "0", "DROP VIEW b")).contains("there is no view");
+
+    call(second, "CLIENT PAUSE 600000 ALL");
+    assertThat(sql(first, "0", "TABLE h", "TIMEOUT", "300")).contains("longer than its 300 ms");
+    second.close();
+    assertThat(sql(first, "0", "TABLE h")).startsWith("-CLUSTERDOWN");
+    assertThat(sql(first, "0", "SELECT * FROM events('e*')")).startsWith("-");
+  }
+
+  @Test
   void nodeThatIsDown_failsTheLoad() {
     second.close();
     assertThat(call(first, "TABLE.LOAD b FROM KEYS *")).startsWith("CLUSTERDOWN");

@@ -1,12 +1,20 @@
 package io.hydrion.protocol.spec;
 
-import io.hydrion.util.Bytes;
 import java.util.List;
 
 /** Key finders for commands whose key specs do not fully describe their keys. */
 public final class KeyFinders {
   private static final List<String> SQL_CHANGES =
-      List.of("insert", "update", "delete", "create", "truncate", "drop");
+      List.of(
+          "create view",
+          "create or replace view",
+          "drop view",
+          "insert",
+          "update",
+          "delete",
+          "create",
+          "truncate",
+          "drop");
 
   private KeyFinders() {}
 
@@ -81,13 +89,14 @@ public final class KeyFinders {
    * first key.
    */
   public static boolean sql(Arguments arguments, KeyFinder.Keys to) {
-    boolean changes = !sqlChange(arguments).isEmpty();
+    String change = sqlChange(arguments);
+    boolean changes = !change.isEmpty() && !isViewChange(change);
     return into(arguments, (i, flags) -> to.key(i, changes && i == 2 ? "RW ACCESS UPDATE" : flags));
   }
 
   /**
-   * Returns the first keyword of a TABLE.SQL statement that modifies a table, or an empty string
-   * for any other statement.
+   * Returns the first keyword of a TABLE.SQL statement that modifies a table, the keywords up to
+   * VIEW of one that creates or drops a view, or an empty string for any other statement.
    */
   public static String sqlChange(Arguments arguments) {
     int statement = intoAt(arguments);
@@ -95,17 +104,42 @@ public final class KeyFinders {
       return "";
     }
     byte[] a = arguments.bytes(statement);
-    int at = arguments.offset(statement);
-    int end = at + arguments.length(statement);
-    for (int next; (next = afterBlank(a, at, end)) > at; ) {
-      at = next;
-    }
-    for (String word : SQL_CHANGES) {
-      if (Bytes.equalIgnoreCase(a, at, Math.min(word.length(), end - at), word)) {
-        return word;
+    int end = arguments.offset(statement) + arguments.length(statement);
+    int at = afterBlanks(a, arguments.offset(statement), end);
+    for (String keywords : SQL_CHANGES) {
+      if (startsWith(a, at, end, keywords)) {
+        return keywords;
       }
     }
     return "";
+  }
+
+  /**
+   * Whether a result of {@link #sqlChange} stands for a change of a view, which modifies no key.
+   */
+  public static boolean isViewChange(String change) {
+    return change.endsWith("view");
+  }
+
+  /** Whether SQL text starts with lower-case keywords, in which a space stands for any blanks. */
+  private static boolean startsWith(byte[] a, int from, int end, String keywords) {
+    int at = from;
+    for (int i = 0; i < keywords.length(); i++) {
+      if (keywords.charAt(i) == ' ') {
+        at = afterBlanks(a, at, end);
+      } else if (at == end || Character.toLowerCase(a[at++] & 0xff) != keywords.charAt(i)) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  private static int afterBlanks(byte[] a, int from, int end) {
+    int at = from;
+    for (int next; (next = afterBlank(a, at, end)) > at; ) {
+      at = next;
+    }
+    return at;
   }
 
   /**

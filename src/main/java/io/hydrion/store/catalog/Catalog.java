@@ -3,11 +3,13 @@ package io.hydrion.store.catalog;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.store.object.ModuleInput;
 import java.io.IOException;
+import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The definitions that a server keeps in addition to its keys, such as search indexes. They are in
@@ -40,6 +42,17 @@ public final class Catalog {
   /** All catalog entries, sorted by database and then by name. */
   public List<CatalogEntry> entries() {
     return entries;
+  }
+
+  /**
+   * Returns the entry with a database, a {@linkplain CatalogEntry#kind kind} and a name, or null.
+   */
+  public @Nullable CatalogEntry find(int database, String kind, String name) {
+    List<CatalogEntry> all = entries;
+    int at =
+        Collections.binarySearch(
+            all, new CatalogEntry(database, name, List.of(List.of(kind))), CatalogEntry.ORDER);
+    return at < 0 ? null : all.get(at);
   }
 
   /** The estimated heap size of the catalog entries, in bytes. */

@@ -50,7 +50,7 @@ public record CatalogEntry(int database, String name, List<List<String>> command
   }
 
   /** The estimated heap size of this entry, doubled to cover the module's parsed form. */
-  long bytes() {
+  public long bytes() {
     return 2 * commands.stream().flatMap(List::stream).mapToLong(word -> 64L + word.length()).sum();
   }
 

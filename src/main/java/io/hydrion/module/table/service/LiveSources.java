@@ -4,9 +4,11 @@ import io.hydrion.cluster.Cluster;
 import io.hydrion.execution.Request;
 import io.hydrion.module.ModuleContext;
 import io.hydrion.module.event.service.EventService;
+import io.hydrion.module.table.sql.text.SourceCall;
 import io.hydrion.module.table.sql.text.SourceKind;
 import io.hydrion.module.timeseries.command.LabelIndex;
 import io.hydrion.module.timeseries.command.SeriesSearch;
+import io.hydrion.util.Bytes;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -24,6 +26,10 @@ final class LiveSources {
 
   @Nullable Cluster cluster() {
     return context.cluster();
+  }
+
+  LiveSource open(Request request, SourceCall call) {
+    return open(request, call.kind(), call.arguments().stream().map(Bytes::utf8).toList());
   }
 
   /** Checks the arguments and the client's permissions. Nothing is read yet. */

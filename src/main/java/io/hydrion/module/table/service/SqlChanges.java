@@ -32,6 +32,7 @@ final class SqlChanges {
   private final TableService tables;
   private final int keys;
   private final GpuEngine.Choice device;
+  private final String statement;
   private final Parameters parameters;
   private final Query query;
 
@@ -40,16 +41,17 @@ final class SqlChanges {
     this.keys = keys;
     parameters = options.parameters();
     device = options.device();
-    long millisMax = request.settings().get(TableModule.TABLE_QUERY_TIMEOUT_MAX);
-    query = tables.query(Math.min(options.timeoutMillis(), millisMax));
+    statement = options.changeText();
+    query = options.newQuery(tables);
   }
 
   static void run(TableService tables, TableChanges changes, Request request, RespWriter out) {
     int keys = (int) request.longAt(1);
     TableStages options = TableStages.parseSql(request, FIRST + keys);
-    SqlChange change = options.change();
+    SqlChange change = SqlChange.parse(options.changeText(), options.parameters());
     SqlChanges command = new SqlChanges(tables, request, keys, options);
     command.checkName(request, change.table());
+    TableAccess.refuseView(request, FIRST);
     if (options.describes()) {
       command.describe(request, change);
       return;
@@ -92,10 +94,15 @@ final class SqlChanges {
   private SqlRows snapshot(Request request, @Nullable TableValue first) {
     List<Plan.Scan> scans = new ArrayList<>();
     for (int key = first == null ? FIRST + 1 : FIRST; key < FIRST + keys; key++) {
+      if (key > FIRST && TableAccess.isView(request, key)) {
+        continue;
+      }
       TableValue table = key == FIRST && first != null ? first : TableAccess.read(request, key);
       scans.add(new Plan.Scan(TableArguments.tableName(request, key), table.version()));
     }
-    return new SqlRows(scans, parameters, query, plan -> tables.gpu().execute(plan, query, device));
+    SqlScope scope = new SqlScope(tables.sources, request, statement, query);
+    return new SqlRows(
+        scans, scope, parameters, query, plan -> tables.gpu().execute(plan, query, device));
   }
 
   private static @Nullable TableValue existing(Request request) {

@@ -15,7 +15,6 @@ import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.plan.Plan;
-import io.hydrion.module.table.sql.Sql;
 import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.SqlChange;
 import io.hydrion.module.table.sql.text.SqlChange.Constant;
@@ -50,6 +49,7 @@ final class SqlRows {
   private static final int BATCH_VALUES = 1000;
 
   private final List<Plan.Scan> tables;
+  private final SqlScope scope;
   private final Parameters parameters;
   private final Query query;
   private final Function<Plan, Result> engine;
@@ -63,8 +63,13 @@ final class SqlRows {
    * @param engine executes the queries of INSERT and CREATE TABLE
    */
   SqlRows(
-      List<Plan.Scan> tables, Parameters parameters, Query query, Function<Plan, Result> engine) {
+      List<Plan.Scan> tables,
+      SqlScope scope,
+      Parameters parameters,
+      Query query,
+      Function<Plan, Result> engine) {
     this.tables = tables;
+    this.scope = scope;
     this.parameters = parameters;
     this.query = query;
     this.engine = engine;
@@ -93,7 +98,7 @@ final class SqlRows {
   }
 
   private Result run(Plan plan, Function<Plan, Result> on) {
-    return onlyPlans ? new Result(plan.fields(), List.of()) : on.apply(plan);
+    return onlyPlans ? new Result(plan.fields(), List.of()) : on.apply(scope.load(plan));
   }
 
   /** Plans and runs a SELECT, and returns its rows. */
@@ -287,7 +292,7 @@ final class SqlRows {
   }
 
   private Plan plan(Fragment select, List<Plan.Scan> scans) {
-    Plan plan = Sql.plan(select.text(), scans, parameters, query.now(), query.budget());
+    Plan plan = scope.plan(select.text(), scans, parameters);
     hasReadFirst |= !tables.isEmpty() && reads(plan, tables.getFirst());
     return plan;
   }

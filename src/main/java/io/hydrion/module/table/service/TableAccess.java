@@ -3,9 +3,11 @@ package io.hydrion.module.table.service;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.session.DatabaseKey;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
+import io.hydrion.security.acl.KeyPermission;
 import io.hydrion.store.Entry;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
@@ -40,7 +42,7 @@ public final class TableAccess {
     }
   }
 
-  private static CommandError error(TableException e) {
+  static CommandError error(TableException e) {
     // Encode the message as UTF-8, because error replies are written with one byte per char.
     return new CommandError(Bytes.string(Bytes.utf8(e.reply())));
   }
@@ -50,6 +52,29 @@ public final class TableAccess {
    */
   static CommandError keyDenied() {
     return new CommandError("NOPERM No permissions to access a key");
+  }
+
+  /** Checks the permission for a table or view that is not among a command's keys. */
+  static void require(KeyPermission permission, String name) {
+    byte[] key = Bytes.utf8(name);
+    if (!permission.allows(key, 0, key.length)) {
+      throw keyDenied();
+    }
+  }
+
+  /** Whether a key argument is the name of a view. */
+  static boolean isView(Request request, int key) {
+    String name = request.utf8(key);
+    return name != null && View.find(request, name) != null;
+  }
+
+  /** Fails if a key that is to be used as a table is the name of a view. */
+  static void refuseView(Request request, int key) {
+    if (isView(request, key)) {
+      throw SqlState.WRONG_OBJECT_TYPE.error(
+          "'%s' is a view: only SELECT, CREATE OR REPLACE VIEW and DROP VIEW work on it",
+          TableArguments.tableName(request, key));
+    }
   }
 
   /** The table at an existing key. */
@@ -65,6 +90,7 @@ public final class TableAccess {
   static TableValue read(Request request, int key) {
     Entry entry = request.key(key);
     if (!request.db().read(entry)) {
+      refuseView(request, key);
       throw new CommandError(Errors.NO_SUCH_KEY);
     }
     return table(request, entry);

@@ -87,6 +87,7 @@ final class TableChanges {
   static TableValue find(Request request) {
     Entry entry = request.key(keyOf(request));
     if (!request.db().write(entry)) {
+      TableAccess.refuseView(request, keyOf(request));
       throw new CommandError(Errors.NO_SUCH_KEY);
     }
     return TableAccess.table(request, entry);
@@ -137,6 +138,9 @@ final class TableChanges {
 
   /** Stores a complete table at the key in the given argument, replacing any existing value. */
   static void store(Request request, int key, Built built, boolean keepsExpiry) {
+    if (!request.db().write(request.key(key))) {
+      TableAccess.refuseView(request, key);
+    }
     reserveForLog(request, built.loggedBytes());
     set(request, key, built.table, keepsExpiry);
     log(request, key, keepsExpiry ? "REPLACE" : "NEW", built.parts.getFirst());

@@ -85,6 +85,7 @@ public final class TableCommands {
 
   private final TableService tables;
   private final TableChanges changes;
+  private final ViewChanges views;
   private final CacheTables cache;
   private final RunningQueries running;
   private final AtomicLong lastCursorId = new AtomicLong();
@@ -93,6 +94,7 @@ public final class TableCommands {
     cache = new CacheTables(tables);
     this.tables = tables;
     changes = new TableChanges(tables);
+    views = new ViewChanges(tables);
     running = new RunningQueries(tables.runner);
   }
 
@@ -118,6 +120,14 @@ public final class TableCommands {
             .summary("An internal command that repeats a logged change of a table.")
             .event("table.apply")
             .run(refusing(TableChanges::apply)),
+        row(View.KIND, -2, "table", SINCE, tables.catalog.flags() | DENYOOM)
+            .syntax("name [query column type [column type ...]]")
+            .acl("table", "write")
+            .trait(CommandTrait.USES_DATABASE)
+            .complexity("O(N), N = views")
+            .syscmd()
+            .summary("An internal command that repeats a logged CREATE VIEW or DROP VIEW.")
+            .run(refusing(views::apply)),
         row("TABLE.CREATE", -6, "table", SINCE, WRITE | DENYOOM)
             .syntax(
                 "key [NX] SCHEMA count column type [DICT] [NULL] [column type [DICT] [NULL] ...]")
@@ -220,7 +230,7 @@ public final class TableCommands {
             .complexity("depends on the statement")
             .summary("Queries or changes tables with an SQL statement.")
             .keysBy(KeyFinders::sql)
-            .flagsBy(TableCommands::flagsOfSql)
+            .flagsBy(this::flagsOfSql)
             .run(refusing(this::sql)),
         row("TABLE.SQL_RO", -3, "table", SINCE, READONLY | TOP_LEVEL_ONLY, KEYS + SQL + OPTIONS)
             .keys(KeySpec.keyNum(1, "RO ACCESS"))
@@ -252,9 +262,12 @@ public final class TableCommands {
     return (KeyFinders.hasInto(call) ? WRITE | DENYOOM : READONLY) | MOVABLEKEYS | TOP_LEVEL_ONLY;
   }
 
-  private static int flagsOfSql(Arguments call) {
+  private int flagsOfSql(Arguments call) {
     return switch (KeyFinders.sqlChange(call)) {
       case "" -> flagsOfQuery(call);
+      case "drop view" -> tables.catalog.flags() | MOVABLEKEYS | TOP_LEVEL_ONLY;
+      case "create view", "create or replace view" ->
+          tables.catalog.flags() | DENYOOM | MOVABLEKEYS | TOP_LEVEL_ONLY;
       case "delete", "truncate", "drop" -> WRITE | MOVABLEKEYS | TOP_LEVEL_ONLY;
       default -> WRITE | DENYOOM | MOVABLEKEYS | TOP_LEVEL_ONLY;
     };
@@ -327,8 +340,11 @@ public final class TableCommands {
   }
 
   private void sql(Request request, RespWriter out) {
-    if (KeyFinders.sqlChange(request).isEmpty()) {
+    String change = KeyFinders.sqlChange(request);
+    if (change.isEmpty()) {
       query(request, out, TableStages::parseSql);
+    } else if (KeyFinders.isViewChange(change)) {
+      views.run(request, out);
     } else {
       SqlChanges.run(tables, changes, request, out);
     }
@@ -346,7 +362,7 @@ public final class TableCommands {
   private void select(Request request, RespWriter out, Parser parser) {
     int keys = (int) TableArguments.number(request, 1, 0, request.argc() - 2);
     TableStages stages = parser.parse(request, 2 + keys);
-    Inputs inputs = inputs(request, keys);
+    Inputs inputs = inputs(request, keys, stages);
     if (keys == 0 && stages.cursorRows() > 0) {
       throw TableException.invalid("a cursor belongs to a key: name any table, or use INTO");
     }
@@ -354,18 +370,19 @@ public final class TableCommands {
       return;
     }
     DatabaseKey owner = TableAccess.name(request, 2);
-    Query query = newQuery(request, stages);
+    Query query = stages.newQuery(tables);
+    SqlScope scope = stages.scope(tables, query);
     tables.reply(
         request,
         out,
         query.budget(),
         (running, to) -> {
-          Plan plan = stages.plan(inputs.scans(), query);
+          Plan plan = stages.plan(inputs.scans(), scope);
           if (stages.describes()) {
             TableReplies.describe(plan.fields(), stages.parameters(), to);
             return;
           }
-          Result result = tables.gpu().execute(plan, query, stages.device());
+          Result result = tables.gpu().execute(scope.load(plan), query, stages.device());
           if (stages.cursorRows() == 0) {
             TableReplies.write(result, stages.format(), query.budget(), to);
           } else {
@@ -415,13 +432,13 @@ public final class TableCommands {
     if (stages.hasReplyOptions()) {
       throw TableException.invalid("FORMAT and WITHCURSOR can't be used with INTO");
     }
-    Inputs inputs = inputs(request, keys);
+    Inputs inputs = inputs(request, keys, stages);
     plan(
         request,
         inputs,
         stages,
-        (plan, query) -> {
-          Result result = tables.gpu().execute(plan, query, stages.device());
+        (plan, scope, query) -> {
+          Result result = tables.gpu().execute(scope.load(plan), query, stages.device());
           return TableChanges.table(result, query);
         },
         (again, to, stored) -> {
@@ -491,12 +508,12 @@ public final class TableCommands {
   private void explain(Request request, RespWriter out) {
     int keys = (int) TableArguments.number(request, 1, 0, request.argc() - 2);
     TableStages stages = TableStages.parse(request, 2 + keys);
-    Inputs inputs = inputs(request, keys);
+    Inputs inputs = inputs(request, keys, stages);
     plan(
         request,
         inputs,
         stages,
-        (plan, query) -> {
+        (plan, scope, query) -> {
           String device = tables.gpu().explain(plan, query, stages.device());
           return Bytes.utf8(Explain.explain(Optimizer.optimize(plan)) + device + "\n");
         },
@@ -505,7 +522,7 @@ public final class TableCommands {
 
   /** Computes a command's result from its query plan. Runs on a query thread. */
   private interface Answer<T> {
-    T of(Plan plan, Query query);
+    T of(Plan plan, SqlScope scope, Query query);
   }
 
   /** The tables that a command names, in the order of their keys. */
@@ -517,11 +534,13 @@ public final class TableCommands {
     }
   }
 
-  private Inputs inputs(Request request, int keys) {
+  /** Looks up the tables. SQL finds its views by their names, so they may be listed or not. */
+  private Inputs inputs(Request request, int keys, TableStages stages) {
     Map<String, TableValue> tables = new LinkedHashMap<>();
     for (int i = 2; i < 2 + keys; i++) {
-      TableValue stored = TableAccess.read(request, i);
-      tables.put(TableArguments.tableName(request, i), stored);
+      if (!stages.hasSql() || !TableAccess.isView(request, i)) {
+        tables.put(TableArguments.tableName(request, i), TableAccess.read(request, i));
+      }
     }
     return new Inputs(tables);
   }
@@ -536,13 +555,9 @@ public final class TableCommands {
       TableStages stages,
       Answer<T> answer,
       QueryRunner.Finish<T> finish) {
-    Query query = newQuery(request, stages);
+    Query query = stages.newQuery(tables);
+    SqlScope scope = stages.scope(tables, query);
     tables.await(
-        request, query, () -> answer.of(stages.plan(inputs.scans(), query), query), finish);
-  }
-
-  private Query newQuery(Request request, TableStages stages) {
-    long millisMax = request.settings().get(TableModule.TABLE_QUERY_TIMEOUT_MAX);
-    return tables.query(Math.min(stages.timeoutMillis(), millisMax));
+        request, query, () -> answer.of(stages.plan(inputs.scans(), scope), scope, query), finish);
   }
 }

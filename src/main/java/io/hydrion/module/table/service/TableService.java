@@ -1,5 +1,6 @@
 package io.hydrion.module.table.service;
 
+import io.hydrion.command.CatalogChanges;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.query.QueryRunner;
 import io.hydrion.execution.query.QueryRunner.Mode;
@@ -18,6 +19,7 @@ import java.util.function.Supplier;
 public final class TableService implements AutoCloseable {
   final QueryRunner runner;
   final LiveSources sources;
+  final CatalogChanges catalog;
   private final Clock clock;
   private final int threads = Runtime.getRuntime().availableProcessors();
   private final WorkMemory work;
@@ -25,7 +27,8 @@ public final class TableService implements AutoCloseable {
 
   public TableService(ModuleContext context) {
     runner = context.queries();
-    sources = context.shared(LiveSources.class, LiveSources::new);
+    sources = new LiveSources(context);
+    catalog = context.catalogChanges();
     work = context.data().budget().work();
     clock = context.environment().clock();
     gpu = new GpuEngine(clock);

@@ -15,7 +15,6 @@ import io.hydrion.module.table.plan.SortKey;
 import io.hydrion.module.table.sql.Sql;
 import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.Placeholders;
-import io.hydrion.module.table.sql.text.SqlChange;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
@@ -56,11 +55,7 @@ final class TableStages {
   }
 
   /** An SQL statement whose result is the input of the later stages, instead of the first table. */
-  private record Statement(String text, Parameters parameters) {
-    Plan plan(List<Plan.Scan> tables, Query query) {
-      return Sql.plan(text, tables, parameters, query.now(), query.budget());
-    }
-  }
+  private record Statement(String text, Parameters parameters) {}
 
   /** An expression, with the optional name of its result column. */
   private record Item(String text, @Nullable String name) {
@@ -144,12 +139,17 @@ final class TableStages {
     return cursorRows;
   }
 
-  /** Parses the command's SQL statement, which must be one that modifies a table. */
-  SqlChange change() {
+  /** Whether the command has an SQL statement. */
+  boolean hasSql() {
+    return first != null;
+  }
+
+  /** Returns the command's SQL statement, which must be one that modifies a table or a view. */
+  String changeText() {
     if (first == null || !stages.isEmpty() || hasReplyOptions()) {
       throw TableException.invalid("stages, FORMAT and WITHCURSOR go only with a query");
     }
-    return SqlChange.parse(first.text, first.parameters);
+    return first.text;
   }
 
   /** Returns whether the command has a FORMAT or WITHCURSOR option. */
@@ -175,14 +175,31 @@ final class TableStages {
     return timeoutMillis;
   }
 
+  /** Creates the command's query, with its timeout. Only the handler may call this. */
+  Query newQuery(TableService tables) {
+    return tables.query(
+        Math.min(timeoutMillis, request.settings().get(TableModule.TABLE_QUERY_TIMEOUT_MAX)));
+  }
+
+  /**
+   * Resolves the views and table functions of the SQL statement. Only the handler may call this.
+   */
+  SqlScope scope(TableService tables, Query query) {
+    return new SqlScope(tables.sources, request, first == null ? "" : first.text, query);
+  }
+
   /**
    * Builds the query plan by applying the stages to the first table, or to the SQL statement's
    * result.
    *
    * @param tables the table scans by key name, in argument order
    */
-  Plan plan(Map<String, Plan> tables, Query query) {
-    return apply(first == null ? firstTable(tables) : first.plan(scans(tables), query), tables);
+  Plan plan(Map<String, Plan> tables, SqlScope scope) {
+    return apply(
+        first == null
+            ? firstTable(tables)
+            : scope.plan(first.text, scans(tables), first.parameters),
+        tables);
   }
 
   private static Plan firstTable(Map<String, Plan> tables) {

@@ -1,0 +1,204 @@
+package io.hydrion.module.table.service;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.FanOut;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.execution.Authorization;
+import io.hydrion.execution.Effects;
+import io.hydrion.execution.Request;
+import io.hydrion.memory.Budget;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.cpu.Query;
+import io.hydrion.module.table.data.SqlState;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.plan.Field;
+import io.hydrion.module.table.plan.Plan;
+import io.hydrion.module.table.sql.text.SqlChange.IfExists;
+import io.hydrion.module.table.sql.text.ViewChange;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.Replies;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import io.hydrion.store.catalog.CatalogEntry;
+import io.hydrion.util.Bytes;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.LongSummaryStatistics;
+import java.util.Optional;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Creates and drops views. The user needs the permission to read and write a key with the view's
+ * name. Each change is propagated as TABLE.APPLYVIEW, so that a replay needs neither the planner
+ * nor the data.
+ */
+record ViewChanges(TableService tables) {
+  private static final int VIEWS_MAX = 1024;
+
+  /** The limit on the {@linkplain CatalogEntry#bytes memory} of all views. */
+  private static final int BYTES_MAX = 8 << 20;
+
+  /** Runs a TABLE.SQL with CREATE VIEW or DROP VIEW. */
+  void run(Request request, RespWriter out) {
+    int keys = (int) request.longAt(1);
+    TableStages options = TableStages.parseSql(request, 2 + keys);
+    ViewChange change = ViewChange.parse(options.changeText());
+    options.parameters().checkCount(0);
+    TableAccess.require(Authorization.keys(request, true), change.name());
+    boolean exists = View.find(request, change.name()) != null;
+    if (options.describes()) {
+      TableReplies.describe(List.of(), options.parameters(), out);
+      return;
+    }
+    switch (change) {
+      case ViewChange.Create create when isKept(request, create) -> out.nil();
+      case ViewChange.Create create -> create(request, keys, create, options.newQuery(tables));
+      case ViewChange.Drop drop when exists ->
+          commit(request, out, drop.name(), null, IfExists.REPLACE);
+      case ViewChange.Drop drop when drop.mayBeMissing() -> out.nil();
+      case ViewChange.Drop drop ->
+          throw SqlState.UNDEFINED_TABLE.error("there is no view '%s'", drop.name());
+    }
+  }
+
+  private void create(Request request, int keys, ViewChange.Create create, Query query) {
+    String name = create.name();
+    SqlScope scope = new SqlScope(tables.sources, request, create.query(), query);
+    if (scope.reads(name)) {
+      throw SqlScope.readsItself(name);
+    }
+    List<Plan.Scan> scans = new ArrayList<>();
+    for (int key = 2; key < 2 + keys; key++) {
+      String table = TableArguments.tableName(request, key);
+      if (!table.equals(name) && !TableAccess.isView(request, key)) {
+        scans.add(new Plan.Scan(table, TableAccess.read(request, key).version()));
+      }
+    }
+    int database = request.db().index();
+    BooleanSupplier isTable = isTable(request, Bytes.utf8(name), query.budget());
+    tables.await(
+        request,
+        query,
+        () -> {
+          if (isTable.getAsBoolean()) {
+            throw SqlState.DUPLICATE_TABLE.error("there is already a table '%s'", name);
+          }
+          String text = scope.withDeclaredColumns(create.query());
+          return View.of(database, name, text, scope.planDefinition(text, scans).fields());
+        },
+        (again, to, view) -> {
+          if (isKept(again, create)) {
+            to.nil();
+          } else {
+            commit(again, to, name, view, create.ifExists());
+          }
+        });
+  }
+
+  private static boolean isKept(Request request, ViewChange.Create create) {
+    return create.ifExists() == IfExists.KEEP && View.find(request, create.name()) != null;
+  }
+
+  /**
+   * Finds out whether a key holds a table. In a cluster, getting the answer waits for the key's
+   * owner.
+   */
+  private BooleanSupplier isTable(Request request, byte[] key, Budget budget) {
+    Entry entry = new Entry().key(key, 0, key.length, request.keyspace().seed());
+    Cluster cluster = tables.sources.cluster();
+    Node owner = cluster == null ? null : cluster.view().topology().owner(entry.slot());
+    if (cluster == null || owner == null || cluster.view().isSelf(owner)) {
+      Partition partition =
+          request.keyspace().shardOfSlot(entry.slot()).partition(request.db().index());
+      Entry found = partition == null ? null : partition.peek(entry);
+      boolean isTable =
+          found != null
+              && found.expireAt() > request.now()
+              && found.typeName().equals(TableValue.TYPE.name());
+      return () -> isTable;
+    }
+    RespWriter info = new RespWriter();
+    info.array(2);
+    info.bulk("TABLE.INFO");
+    info.bulk(key);
+    var sender = cluster.proxy().senderFor(request.session());
+    return () -> {
+      byte[] reply = FanOut.await(sender.apply(owner, info.toBytes()), budget);
+      return Replies.errorText(reply, reply.length) == null;
+    };
+  }
+
+  /** Implements TABLE.APPLYVIEW, which stores a view, or drops it if only a name is given. */
+  void apply(Request request, RespWriter out) {
+    int argc = request.argc();
+    if ((argc > 2 && argc % 2 == 0)
+        || argc > 3 + 2 * Schema.COLUMNS_MAX
+        || request.byteCount() > BYTES_MAX) {
+      throw new CommandError(Errors.SYNTAX);
+    }
+    request.budget().reserve(4L * request.byteCount());
+    String name = TableArguments.text(request, 1);
+    TableAccess.require(Authorization.keys(request, true), name);
+    List<Field> columns = new ArrayList<>();
+    for (int i = 3; i < argc; i += 2) {
+      columns.add(
+          new Field(
+              TableArguments.text(request, i), Type.parse(TableArguments.text(request, i + 1))));
+    }
+    View view =
+        argc == 2
+            ? null
+            : View.of(request.db().index(), name, TableArguments.text(request, 2), columns);
+    commit(request, out, name, view, IfExists.REPLACE);
+  }
+
+  /** Stores a view, or drops the one with the name if {@code view} is null. */
+  private void commit(
+      Request request, RespWriter out, String name, @Nullable View view, IfExists ifExists) {
+    int database = request.db().index();
+    boolean isReplaying = request.isReplaying();
+    request.propagation().logOnlyNamed();
+    tables.catalog.apply(
+        request,
+        out,
+        entries -> {
+          List<CatalogEntry> next = new ArrayList<>(entries);
+          Optional<View> old =
+              View.among(entries)
+                  .filter(each -> each.entry().database() == database && each.name().equals(name))
+                  .findAny();
+          if (old.isPresent() && ifExists == IfExists.KEEP) {
+            return entries; // another node of the cluster was faster
+          } else if (old.isPresent() && ifExists == IfExists.FAIL) {
+            throw TableAccess.error(
+                SqlState.DUPLICATE_TABLE.error("there is already a view '%s'", name));
+          }
+          old.ifPresent(replaced -> next.remove(replaced.entry()));
+          if (view != null) {
+            next.add(view.entry());
+            if (!isReplaying) {
+              checkLimits(next);
+            }
+          }
+          return next;
+        });
+    if (!tables.catalog.isForCluster(request)) {
+      List<String> words = view == null ? List.of(View.KIND, View.encode(name)) : view.words();
+      Effects effect = request.propagation().effect(words.size());
+      words.forEach(word -> effect.bytes(Bytes.of(word)));
+    }
+  }
+
+  private static void checkLimits(List<CatalogEntry> entries) {
+    LongSummaryStatistics bytes =
+        View.among(entries).mapToLong(view -> view.entry().bytes()).summaryStatistics();
+    if (bytes.getCount() > VIEWS_MAX || bytes.getSum() > BYTES_MAX) {
+      throw new CommandError(
+          "ERR there may be up to %s views, which take up to %s MB"
+              .formatted(VIEWS_MAX, BYTES_MAX >> 20));
+    }
+  }
+}

@@ -1,0 +1,99 @@
+package io.hydrion.module.table.service;
+
+import io.hydrion.execution.Authorization;
+import io.hydrion.execution.Request;
+import io.hydrion.module.ModuleContext;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.sql.text.SourceCall;
+import io.hydrion.module.table.sql.text.SourceText;
+import io.hydrion.module.table.sql.text.ViewChange;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.spec.KeyFinders;
+import io.hydrion.protocol.spec.WordArguments;
+import io.hydrion.security.acl.KeyPermission;
+import io.hydrion.store.catalog.Catalog;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/** Answers the questions about views that SQL front ends have. Thread-safe, and takes no lock. */
+public final class Views {
+  private final Catalog catalog;
+  private final LiveSources sources;
+
+  private Views(ModuleContext context) {
+    catalog = context.data().keyspace().catalog();
+    sources = new LiveSources(context);
+  }
+
+  /** Call this while the module is being loaded. */
+  public static Views of(ModuleContext context) {
+    return new Views(context);
+  }
+
+  /**
+   * Returns the keys that TABLE.SQL needs for a statement: the table that it changes, the others
+   * that it names, and those behind its views. Permissions are checked when the command runs; do
+   * not show these keys to a client before that.
+   *
+   * @throws TableException if the statement is malformed
+   */
+  public List<String> keys(int database, String statement) {
+    if (statement.length() > SourceText.LENGTH_MAX) {
+      return Dependencies.names(statement);
+    }
+    String change =
+        KeyFinders.sqlChange(new WordArguments(List.of("TABLE.SQL", "0", View.encode(statement))));
+    if (KeyFinders.isViewChange(change)) {
+      return ViewChange.parse(statement) instanceof ViewChange.Create create
+          ? keys(database, create.query())
+          : List.of();
+    }
+    // A change of a view gets only the view's name as its key, and TABLE.SQL then refuses it.
+    List<String> target =
+        change.isEmpty() ? List.of() : Dependencies.names(statement).stream().limit(1).toList();
+    return target.stream().anyMatch(name -> View.find(catalog, database, name) != null)
+        ? target
+        : List.copyOf(new Dependencies(catalog, database, statement).tables);
+  }
+
+  /** Returns the views of the selected database that the client may query, sorted by name. */
+  public List<View> readable(Request request) {
+    List<View> all =
+        View.among(catalog.entries())
+            .filter(view -> view.entry().database() == request.db().index())
+            .toList();
+    if (!request.session().isLimited()) {
+      return all;
+    }
+    KeyPermission permission = Authorization.keysOf(request, "table.sql_ro");
+    Map<String, List<String>> dependents = new HashMap<>();
+    Deque<String> denied = new ArrayDeque<>();
+    for (View view : all) {
+      try {
+        TableAccess.require(permission, view.name());
+        SourceCall.findAll(view.query()).forEach(call -> sources.open(request, call));
+        for (String name : Dependencies.names(view.query())) {
+          TableAccess.require(permission, name);
+          if (View.find(request, name) != null) {
+            dependents.computeIfAbsent(name, any -> new ArrayList<>()).add(view.name());
+          }
+        }
+      } catch (CommandError | TableException e) {
+        denied.add(view.name());
+      }
+    }
+    Set<String> hidden = new HashSet<>();
+    for (String name; (name = denied.poll()) != null; ) {
+      if (hidden.add(name)) {
+        denied.addAll(dependents.getOrDefault(name, List.of()));
+      }
+    }
+    return all.stream().filter(view -> !hidden.contains(view.name())).toList();
+  }
+}
