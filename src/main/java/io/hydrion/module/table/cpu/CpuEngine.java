@@ -26,9 +26,12 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /** Executes query plans on the CPU. */
@@ -48,7 +51,13 @@ public final class CpuEngine {
   /** The materialized results of subplans that are read more than once. */
   private final IdentityHashMap<Plan, DataChunk> shared = new IdentityHashMap<>();
 
-  private CpuEngine(Query query) {
+  /** The rows of each call of RANDOM() that occurs more than once in the plan. */
+  private final Map<Object, DataChunk> drawn = new HashMap<>();
+
+  private final Plan root;
+
+  private CpuEngine(Plan root, Query query) {
+    this.root = root;
     this.query = query;
   }
 
@@ -59,7 +68,7 @@ public final class CpuEngine {
    *     is exceeded, or a schema has changed
    */
   public static Result execute(Plan plan, Query query) {
-    return new CpuEngine(query).collect(Optimizer.optimize(plan)).result();
+    return new CpuEngine(Optimizer.optimize(plan), query).collect().result();
   }
 
   /**
@@ -76,7 +85,7 @@ public final class CpuEngine {
       return null;
     }
     query.limitBatches(INLINE_ROWS_MAX);
-    return new CpuEngine(query).collect(optimized).result();
+    return new CpuEngine(optimized, query).collect().result();
   }
 
   /**
@@ -86,7 +95,7 @@ public final class CpuEngine {
    * @param order for each row of the result, its position among the plan's rows
    */
   public static Result executeInOrder(Plan plan, int[] order, Query query) {
-    Collector all = new CpuEngine(query).collect(Optimizer.optimize(plan));
+    Collector all = new CpuEngine(Optimizer.optimize(plan), query).collect();
     DataChunk rows = DataChunk.concat(all.chunks(), plan.fields(), query.budget());
     Collector ordered = new Collector(plan.fields(), query.budget(), Long.MAX_VALUE);
     MorselScheduler.run(
@@ -100,9 +109,10 @@ public final class CpuEngine {
     return new ScanSource(scan).rows();
   }
 
-  private Collector collect(Plan plan) {
-    Collector collector = new Collector(plan.fields(), query.budget(), Long.MAX_VALUE);
-    run(plan, collector, () -> true);
+  private Collector collect() {
+    Collector collector = new Collector(root.fields(), query.budget(), Long.MAX_VALUE);
+    run(root, collector, () -> true);
+    drawn.values().forEach(DataChunk::release);
     return collector;
   }
 
@@ -130,6 +140,7 @@ public final class CpuEngine {
         Plan input = distinct.input();
         run(new Aggregate(input, input.columns(), List.of(), names), to, demand);
       }
+      case Plan.RandomColumn random -> random(random, to, demand);
       case Union union -> union.inputs().forEach(input -> run(input, to, demand));
       case Window window -> window(window, to, demand);
       case Sort sort -> sort(sort, 0, Long.MAX_VALUE, to, demand);
@@ -164,6 +175,39 @@ public final class CpuEngine {
                 return columns[column].evaluate(batch);
               }
             });
+  }
+
+  private void random(Plan.RandomColumn random, Stage.Factory to, MorselScheduler.Demand demand) {
+    if (Collections.frequency(Plan.RandomColumn.calls(root), random.call()) < 2) {
+      int width = random.input().fields().size();
+      run(random.input(), worker -> appendRandom(width, to.create(worker)), demand);
+      return;
+    }
+    DataChunk rows = drawn.get(random.call());
+    if (rows == null) {
+      rows = materialize(new Plan.RandomColumn(random.input(), new Object()));
+      drawn.put(random.call(), rows);
+    }
+    MorselScheduler.run(query, new ChunkSource(rows.vectors(), rows.size()), to, demand);
+  }
+
+  private Stage appendRandom(int width, Stage next) {
+    RandomGenerator random = query.newRandom();
+    return batch -> {
+      double[] values = batch.scratch().doubles();
+      for (int row = 0; row < batch.size(); row++) {
+        values[row] = random.nextDouble();
+      }
+      next.accept(
+          new Batch(batch.size(), width + 1, batch.scratch()) {
+            @Override
+            protected Vector load(int column) {
+              return column < width
+                  ? batch.column(column)
+                  : Vector.ofDoubles(Type.F64, size(), values, null);
+            }
+          });
+    };
   }
 
   private void join(Join join, Stage.Factory to, MorselScheduler.Demand demand) {

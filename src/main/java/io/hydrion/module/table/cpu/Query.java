@@ -3,7 +3,10 @@ package io.hydrion.module.table.cpu;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.util.time.Clock;
+import java.util.SplittableRandom;
 import java.util.concurrent.Executor;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.random.RandomGenerator;
 
 /** The threads and the budget of one query execution. Thread-safe. */
 public final class Query {
@@ -12,6 +15,7 @@ public final class Query {
   private final Budget budget;
   private final long now;
   private int batchRows = Scratch.ROWS;
+  private RandomGenerator seeds = () -> ThreadLocalRandom.current().nextLong();
 
   /**
    * Creates a query with its own memory limit and timeout.
@@ -36,6 +40,19 @@ public final class Query {
   /** A query on the caller's thread, without limits. */
   public static Query unlimited() {
     return new Query(Runnable::run, 1, Long.MAX_VALUE, Long.MAX_VALUE, Clock.system());
+  }
+
+  /**
+   * Sets the thread-safe generator that seeds RANDOM(), before the query runs. Returns this query.
+   */
+  public Query seededBy(RandomGenerator generator) {
+    seeds = generator;
+    return this;
+  }
+
+  /** Returns a generator for one thread. */
+  RandomGenerator newRandom() {
+    return new SplittableRandom(seeds.nextLong());
   }
 
   /** When the query began, as a TIMESTAMP. */

@@ -5,6 +5,7 @@ import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.util.Bytes;
 import java.nio.charset.StandardCharsets;
@@ -33,6 +34,19 @@ public record RowFunction(String name, Type type, List<Type> parameters, Kernel 
 
     private Row(Vector[] values) {
       this.values = values;
+    }
+
+    int size() {
+      return values.length;
+    }
+
+    Type type(int i) {
+      return values[i].type();
+    }
+
+    /** Returns an argument of any type as a cast to TEXT would. */
+    byte[] formatted(int i) {
+      return type(i).storage() == Type.Storage.BYTES ? bytes(i) : ValueText.format(values[i], row);
     }
 
     long integer(int i) {

@@ -199,6 +199,10 @@ public final class GpuEngine implements AutoCloseable {
      * Runs as much of a plan as possible on the GPU, and returns the remaining plan for the CPU.
      */
     Plan start(Plan plan) {
+      if (!Plan.RandomColumn.calls(plan).isEmpty()) {
+        // Parts that run separately would draw different numbers for the same call.
+        return plan;
+      }
       if (Pipeline.isPipeline(plan)) {
         // Offload a plain row pipeline only at the plan's root, where its rows must be materialized
         // anyway. Below other operators, the CPU streams them.
@@ -253,6 +257,7 @@ public final class GpuEngine implements AutoCloseable {
                   aggregate.calls(),
                   aggregate.names());
         }
+        case Plan.RandomColumn random -> random;
         case Distinct distinct -> {
           List<String> names = distinct.fields().stream().map(Field::name).toList();
           Plan input = distinct.input();

@@ -19,6 +19,7 @@ import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.function.BiConsumer;
+import java.util.stream.IntStream;
 
 /**
  * Removes unused columns wherever they would be computed or held in memory. A scan keeps all its
@@ -120,6 +121,10 @@ final class ColumnPruner {
         yield new Pruned(
             new Union(inputs.stream().map(Pruned::plan).toList()), inputs.getFirst().places);
       }
+      case Plan.RandomColumn random ->
+          new Pruned(
+              new Plan.RandomColumn(prune(random.input()), random.call()),
+              IntStream.range(0, random.fields().size()).toArray());
       case Distinct distinct -> {
         BitSet all = new BitSet();
         all.set(0, distinct.fields().size());

@@ -76,6 +76,7 @@ public final class Estimates {
       case Sort sort -> rows(sort.input());
       case Limit limit -> Math.min((double) limit.count(), rows(limit.input()));
       case Union union -> union.inputs().stream().mapToDouble(this::rows).sum();
+      case Plan.RandomColumn random -> rows(random.input());
       case Distinct distinct -> rows(distinct.input()) / 2;
     };
   }
@@ -137,6 +138,7 @@ public final class Estimates {
       case Distinct distinct -> domain(distinct.input(), columns);
       case Aggregate aggregate -> Math.max(1, rows(plan));
       case Window window -> Math.max(1, rows(plan));
+      case Plan.RandomColumn random -> Math.max(1, rows(plan));
       case Union union -> Math.max(1, rows(plan));
     };
   }

@@ -62,6 +62,7 @@ public final class Explain {
       case Sort sort -> "Sort by " + order(sort.keys(), sort.fields());
       case Limit limit -> "Limit " + limit.count() + " offset " + limit.offset();
       case Union union -> "Union";
+      case Plan.RandomColumn random -> "Random";
       case Distinct distinct -> "Distinct";
     };
   }

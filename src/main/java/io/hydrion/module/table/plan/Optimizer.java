@@ -70,6 +70,8 @@ public final class Optimizer {
       case Sort sort -> new Sort(push(sort.input(), conditions), sort.keys());
       case Union union ->
           new Union(union.inputs().stream().map(input -> push(input, conditions)).toList());
+      case Plan.RandomColumn random ->
+          filter(new Plan.RandomColumn(push(random.input(), List.of()), random.call()), conditions);
       case Distinct distinct -> new Distinct(push(distinct.input(), conditions));
       case Limit limit ->
           filter(

@@ -31,6 +31,7 @@ public sealed interface Plan {
       case Sort sort -> List.of(sort.input);
       case Limit limit -> List.of(limit.input);
       case Union union -> union.inputs;
+      case RandomColumn random -> List.of(random.input);
       case Distinct distinct -> List.of(distinct.input);
     };
   }
@@ -327,6 +328,34 @@ public sealed interface Plan {
     @Override
     public List<Field> fields() {
       return input.fields();
+    }
+  }
+
+  /**
+   * Appends a column of uniform random numbers in [0, 1). Since RANDOM() is a column, every
+   * expression is deterministic, and may be folded, copied or moved.
+   *
+   * @param call identifies the call of RANDOM(). Nodes with the same call are copies of one subplan
+   *     and yield the same rows, so no condition or pruning may pass through them.
+   */
+  record RandomColumn(Plan input, Object call) implements Plan {
+    @Override
+    public List<Field> fields() {
+      List<Field> fields = new ArrayList<>(input.fields());
+      fields.add(new Field("random", Type.F64));
+      return fields;
+    }
+
+    /** Returns the call of each such node in a plan. */
+    public static List<Object> calls(Plan plan) {
+      List<Object> calls = new ArrayList<>();
+      for (Plan input : plan.inputs()) {
+        calls.addAll(calls(input));
+      }
+      if (plan instanceof RandomColumn random) {
+        calls.add(random.call);
+      }
+      return calls;
     }
   }
 }

@@ -14,6 +14,7 @@ import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.util.time.Clock;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
 
 /** Passes the queries of tables to the {@link QueryRunner}, and owns the GPU. Thread-safe. */
 public final class TableService implements AutoCloseable {
@@ -21,6 +22,7 @@ public final class TableService implements AutoCloseable {
   final LiveSources sources;
   final CatalogChanges catalog;
   private final Clock clock;
+  private final RandomGenerator random;
   private final int threads = Runtime.getRuntime().availableProcessors();
   private final WorkMemory work;
   private final GpuEngine gpu;
@@ -31,6 +33,7 @@ public final class TableService implements AutoCloseable {
     catalog = context.catalogChanges();
     work = context.data().budget().work();
     clock = context.environment().clock();
+    random = context.environment().random();
     gpu = new GpuEngine(clock);
   }
 
@@ -48,7 +51,7 @@ public final class TableService implements AutoCloseable {
   Query query(long timeoutMillis) {
     Budget budget = runner.newBudget();
     budget.setTimeoutNanos(TimeUnit.MILLISECONDS.toNanos(timeoutMillis));
-    return new Query(runner.helpers(), threads, budget, clock);
+    return new Query(runner.helpers(), threads, budget, clock).seededBy(random);
   }
 
   /**
@@ -57,7 +60,7 @@ public final class TableService implements AutoCloseable {
    */
   Query smallQuery(long timeoutMillis, long bytesMax) {
     long nanos = TimeUnit.MILLISECONDS.toNanos(timeoutMillis);
-    return new Query(Runnable::run, 1, bytesMax, nanos, clock);
+    return new Query(Runnable::run, 1, bytesMax, nanos, clock).seededBy(random);
   }
 
   /** Suspends the client while a background task runs and writes the reply. */

@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.apache.calcite.runtime.CalciteContextException;
 import org.apache.calcite.sql.SqlCall;
 import org.apache.calcite.sql.SqlIdentifier;
 import org.apache.calcite.sql.SqlKind;
@@ -31,6 +32,9 @@ final class Names {
       Set.of(SqlKind.ROLLUP, SqlKind.CUBE, SqlKind.GROUPING_SETS, SqlKind.ROW);
 
   private static final Predicate<String> ALL = name -> true;
+
+  /** The maximum number of syntax nodes that aliases may add to a WHERE clause. */
+  private static final int EXPANDED_MAX = 2000;
 
   private final Validator validator;
   private final FromColumns from;
@@ -74,6 +78,66 @@ final class Names {
     List<String> keys = keys(groups).toList();
     return qualify(
         condition, name -> keys.stream().anyMatch(name::equalsIgnoreCase) || !isSelected(name));
+  }
+
+  /**
+   * Replaces the select aliases in WHERE by their expressions. A column of the same name takes
+   * precedence.
+   */
+  SqlNode where(SqlNode condition) {
+    SqlShuttle expander =
+        new SqlShuttle() {
+          private int nodes;
+
+          @Override
+          public @Nullable SqlNode visit(SqlCall call) {
+            return call.isA(SqlKind.QUERY) ? call : super.visit(call);
+          }
+
+          @Override
+          public SqlNode visit(SqlIdentifier name) {
+            SqlNode value = mayBeColumn(name) ? aliased(name) : null;
+            if (value == null) {
+              return name;
+            }
+            nodes += size(value);
+            if (nodes > EXPANDED_MAX) {
+              throw TableException.invalid("the statement is too complex");
+            }
+            return Shorthands.copy(value, "an alias in WHERE");
+          }
+        };
+    return Objects.requireNonNull(condition.accept(expander));
+  }
+
+  /**
+   * Returns the select expression that a name refers to, or null if there is none or the name is a
+   * column.
+   */
+  private @Nullable SqlNode aliased(SqlIdentifier name) {
+    List<SqlNode> items =
+        scope.getNode().getSelectList().stream()
+            .filter(
+                item ->
+                    item.getKind() == SqlKind.AS
+                        && name.getSimple().equalsIgnoreCase(SqlValidatorUtil.alias(item)))
+            .toList();
+    return items.size() != 1 || isColumn(name) ? null : SqlUtil.stripAs(items.getFirst());
+  }
+
+  /** Returns whether this query or an outer one has a column with a name. */
+  private boolean isColumn(SqlIdentifier name) {
+    try {
+      scope.fullyQualify(name);
+      return true;
+    } catch (CalciteContextException unknownOrAmbiguous) {
+      return from.all().stream()
+          .anyMatch(column -> column.name().equalsIgnoreCase(name.getSimple()));
+    }
+  }
+
+  private static int size(SqlNode node) {
+    return 1 + parts(node).mapToInt(Names::size).sum();
   }
 
   private static Stream<String> keys(SqlNode node) {

@@ -153,6 +153,7 @@ final class Operators implements SqlOperatorTable {
   private static final List<SqlOperator> OWN =
       List.of(
           TRY_CAST,
+          RandomCalls.OPERATOR,
           function("NOW", ReturnTypes.TIMESTAMP, 0),
           function("TODAY", ReturnTypes.DATE, 0),
           edge(SqlKind.FIRST_VALUE),
@@ -373,9 +374,10 @@ final class Operators implements SqlOperatorTable {
   private static @Nullable SqlTypeNameSpec standardName(SqlTypeNameSpec type) {
     SqlParserPos position = type.getParserPos();
     String written = Bytes.upper(type.getTypeName().toString());
-    if (written.equals("DECIMAL")
-        && type instanceof SqlBasicTypeNameSpec decimal
-        && decimal.getPrecision() == RelDataType.PRECISION_NOT_SPECIFIED) {
+    if (written.equals("NUMERIC")
+        || (written.equals("DECIMAL")
+            && type instanceof SqlBasicTypeNameSpec decimal
+            && decimal.getPrecision() == RelDataType.PRECISION_NOT_SPECIFIED)) {
       return new SqlBasicTypeNameSpec(
           SqlTypeName.DECIMAL, Type.MAX_PRECISION, DEFAULT_SCALE, position);
     }

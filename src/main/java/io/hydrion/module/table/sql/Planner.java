@@ -497,10 +497,11 @@ final class Planner {
     Converter converter = new Converter(validator, catalog, cluster, CONVERTER);
     RelRoot root = converter.convertQuery(valid, false, true);
     RelNode selected = root.project();
-    RelNode plan = run(planner, Subqueries.normalize(selected));
+    RandomCalls random = new RandomCalls();
+    RelNode plan = run(planner, Subqueries.normalize(selected.accept(random)));
     RelBuilder builder = RelFactories.LOGICAL_BUILDER.create(cluster, null);
     plan =
-        Subqueries.areSimple(plan)
+        random.isEmpty() && Subqueries.areSimple(plan)
             ? RelDecorrelator.decorrelateQuery(plan, builder)
             : run(planner(OUTER_ROWS), plan);
     plan = Decorrelator.decorrelate(plan, builder); // handles subqueries Calcite left correlated

@@ -9,6 +9,8 @@ import org.apache.calcite.sql.parser.babel.Token;
 
 /** Rewrites the tokens of PostgreSQL's spellings into those that Calcite's grammar has. */
 final class PostgresSyntax {
+  static final String ARRAY = "$ARRAY";
+
   private static final Pattern PLACEHOLDER = Pattern.compile("\\?|\\$\\d+");
 
   private PostgresSyntax() {}
@@ -28,6 +30,13 @@ final class PostgresSyntax {
         case "TIMESTAMP", "TIMESTAMPTZ" -> timestamp(rest);
         case "LIMIT", "OFFSET" -> count(rest.subList(1, rest.size()));
         case "FETCH" -> count(rest.subList(2, rest.size()));
+        case "=", "<>", "!=" -> array(rest);
+        case "::", "AS" -> {
+          if (startsWith(rest, ".*", "NUMERIC") && !startsWith(rest, ".*", "NUMERIC", "\\(")) {
+            // Calcite would make it a DECIMAL, which rounds.
+            rest.get(1).kind = SqlBabelParserImpl.IDENTIFIER;
+          }
+        }
         default -> {}
       }
     }
@@ -70,6 +79,36 @@ final class PostgresSyntax {
     if (count.kind == SqlBabelParserImpl.QUOTED_STRING) {
       count.kind = SqlBabelParserImpl.UNSIGNED_INTEGER_LITERAL;
       count.image = count.image.replace("'", "");
+    }
+  }
+
+  /**
+   * Turns {@code = ANY (array)} into IN, and {@code <> ALL (array)} into NOT IN. Drivers write the
+   * array as {@code ARRAY[1, 2]}, or as a string or parameter like <code>{1,2}</code>, which is
+   * marked by a call of {@link #ARRAY}.
+   */
+  private static void array(List<Token> tokens) {
+    Token sign = tokens.getFirst();
+    boolean isNegated = !sign.image.equals("=");
+    if (!startsWith(
+        tokens, ".*", isNegated ? "ALL" : "ANY|SOME", "\\(", "ARRAY|'.*|" + PLACEHOLDER)) {
+      return;
+    }
+    List<Token> array = tokens.subList(3, tokens.size());
+    if (remove(array, "ARRAY", "\\[")) {
+      array.stream().filter(token -> token.image.equals("]")).findFirst().ifPresent(array::remove);
+    } else {
+      remove(array.subList(1, array.size()), "::", "\\w+", "\\[", "]");
+      Token name = Tokens.token(SqlBabelParserImpl.IDENTIFIER, sign);
+      name.image = ARRAY;
+      array.add(1, Tokens.token(SqlBabelParserImpl.RPAREN, sign));
+      array.addAll(0, List.of(name, Tokens.token(SqlBabelParserImpl.LPAREN, sign)));
+    }
+    tokens.set(1, Tokens.token(SqlBabelParserImpl.IN, sign));
+    if (isNegated) {
+      tokens.set(0, Tokens.token(SqlBabelParserImpl.NOT, sign));
+    } else {
+      tokens.removeFirst();
     }
   }
 

@@ -72,6 +72,9 @@ final class Relations {
   private final Series series = new Series();
   private int depth;
 
+  /** Identifies a call of RANDOM(), also in a plan that combines several statements. */
+  private record RandomCall(Relations statement, String call) {}
+
   Relations(Map<String, Plan> tables, Scalars scalars) {
     this.tables = tables;
     this.scalars = scalars;
@@ -102,6 +105,8 @@ final class Relations {
       case SetOp other when other.all -> exceptOrIntersectAll(other);
       case Values values -> values(values);
       case Window window -> window(window);
+      case RandomCalls.Draw draw ->
+          new Plan.RandomColumn(translate(draw.getInput()), new RandomCall(this, draw.call));
       case RepeatUnion unused -> throw Scalars.unsupported("WITH RECURSIVE");
       case TableFunctionScan scan -> series((RexCall) scan.getCall());
       default -> throw Scalars.unsupported(node.getRelTypeName());

@@ -11,6 +11,7 @@ import org.apache.calcite.sql.JoinType;
 import org.apache.calcite.sql.SqlBasicCall;
 import org.apache.calcite.sql.SqlCall;
 import org.apache.calcite.sql.SqlCharStringLiteral;
+import org.apache.calcite.sql.SqlDataTypeSpec;
 import org.apache.calcite.sql.SqlDynamicParam;
 import org.apache.calcite.sql.SqlIntervalQualifier;
 import org.apache.calcite.sql.SqlJoin;
@@ -112,13 +113,26 @@ final class Rewrites {
       return comparison(call);
     }
     return switch (call.getKind()) {
-      case IN, NOT_IN, SOME, ALL -> parent.getKind() == SqlKind.CAST ? null : Subqueries.hide(call);
+      case IN, NOT_IN, SOME, ALL ->
+          call.operand(1) instanceof SqlNodeList list
+              ? inArray(call, list)
+              : parent.getKind() == SqlKind.CAST ? null : Subqueries.hide(call);
+      case POSIX_REGEX_CASE_SENSITIVE -> regexMatch(call, "s");
+      case POSIX_REGEX_CASE_INSENSITIVE -> regexMatch(call, "is");
+      case TABLESAMPLE -> Samples.expand(call, parent);
+      case CAST ->
+          call.operandCount() == 2 ? cast(call.operand(0), call.operand(1), position) : null;
+      case ROW ->
+          parent instanceof SqlBasicCall count
+                  && count.getOperator().getName().equalsIgnoreCase("COUNT")
+              ? ScalarFunctions.createCall("$ROW_KEY", position, call.getOperandList())
+              : null;
       case PLUS, MINUS -> shift(call);
       case ITEM ->
           call.operand(1) instanceof SqlBasicCall type
                   && type.getKind() == SqlKind.CAST
                   && SqlUtil.isNullLiteral(type.operand(0), false)
-              ? SqlStdOperatorTable.CAST.createCall(position, call.operand(0), type.operand(1))
+              ? cast(call.operand(0), type.operand(1), position)
               : null;
       case EXTRACT ->
           call.operand(0) instanceof SqlIntervalQualifier unit
@@ -164,6 +178,7 @@ final class Rewrites {
       case "IF/3" ->
           SqlCase.createSwitched(
               position, null, SqlNodeList.of(a.get(0)), SqlNodeList.of(a.get(1)), a.get(2));
+      case "RANDOM/0" -> RandomCalls.at(position);
       case "EPOCH/1" -> epoch(a.getFirst(), position);
       case "DATE_PART/2" -> isEpochOfInterval(call) ? epoch(a.get(1), position) : null;
       case "DATE_ADD/2" -> interval(a.get(1), name).addTo(a.get(0), position);
@@ -176,6 +191,51 @@ final class Rewrites {
               : null;
       default -> Series.rewrite(call, parent);
     };
+  }
+
+  /** Creates a cast. As in PostgreSQL, one to NUMERIC without a precision does not round. */
+  private static SqlNode cast(SqlNode value, SqlNode type, SqlParserPos position) {
+    boolean keepsDigits =
+        type instanceof SqlDataTypeSpec spec
+            && spec.getTypeName().toString().equalsIgnoreCase("NUMERIC")
+            && !SqlUtil.isNullLiteral(value, false);
+    return keepsDigits
+        ? ScalarFunctions.createCall("$NUMERIC", position, List.of(value))
+        : SqlStdOperatorTable.CAST.createCall(position, value, type);
+  }
+
+  /**
+   * Rewrites {@code ~} and its variants. As in PostgreSQL, they match any part of the text, and a
+   * dot matches a line break.
+   */
+  private static SqlNode regexMatch(SqlBasicCall call, String options) {
+    SqlParserPos position = call.getParserPosition();
+    if (call.operandCount() != 2) {
+      throw Scalars.unsupported("~ with ESCAPE");
+    }
+    SqlNode match =
+        ScalarFunctions.createCall(
+            "REGEXP_MATCHES",
+            position,
+            List.of(
+                call.operand(0), call.operand(1), SqlLiteral.createCharString(options, position)));
+    return negatedIf(call.getOperator().getName().startsWith("NEGATED"), match);
+  }
+
+  private static @Nullable SqlNode inArray(SqlBasicCall in, SqlNodeList list) {
+    if (list.size() != 1
+        || !(list.getFirst() instanceof SqlBasicCall array)
+        || !array.getOperator().getName().equals(PostgresSyntax.ARRAY)) {
+      return null;
+    }
+    return negatedIf(
+        in.getKind() == SqlKind.NOT_IN,
+        ScalarFunctions.createCall(
+            "$IN_ARRAY", in.getParserPosition(), List.of(in.operand(0), array.operand(0))));
+  }
+
+  private static SqlNode negatedIf(boolean isNegated, SqlNode test) {
+    return isNegated ? SqlStdOperatorTable.NOT.createCall(test.getParserPosition(), test) : test;
   }
 
   private static Interval interval(SqlNode argument, String function) {

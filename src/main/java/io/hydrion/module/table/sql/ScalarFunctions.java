@@ -16,16 +16,25 @@ import io.hydrion.module.table.expression.Function;
 import io.hydrion.module.table.expression.Rewriter;
 import io.hydrion.module.table.expression.RowFunction;
 import io.hydrion.module.table.expression.RowFunctions;
+import io.hydrion.module.table.expression.TextFormats;
+import io.hydrion.module.table.sql.text.Parameters;
+import io.hydrion.module.table.sql.text.SourceText;
+import io.hydrion.util.Bytes;
 import java.math.BigDecimal;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.stream.Stream;
 import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.sql.SqlBasicFunction;
+import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlOperator;
 import org.apache.calcite.sql.SqlOperatorBinding;
 import org.apache.calcite.sql.fun.SqlLibraryOperators;
+import org.apache.calcite.sql.parser.SqlParserPos;
 import org.apache.calcite.sql.type.InferTypes;
 import org.apache.calcite.sql.type.OperandTypes;
 import org.apache.calcite.sql.type.ReturnTypes;
@@ -61,6 +70,7 @@ final class ScalarFunctions {
     addNumbers();
     addTexts();
     addTimes();
+    addInternal();
   }
 
   private ScalarFunctions() {}
@@ -100,6 +110,8 @@ final class ScalarFunctions {
     add(
         part("CONCAT_WS", OperandTypes.variadic(SqlOperandCountRanges.from(2))),
         ScalarFunctions::concatWithSeparator);
+    add(part("FORMAT", OperandTypes.ONE_OR_MORE), TextFormats::format);
+    add(part("PRINTF", OperandTypes.ONE_OR_MORE), TextFormats::printf);
     add("LEN", call(Function.LENGTH), ReturnTypes.BIGINT, 1, VARCHAR);
     add("STRLEN", ScalarFunctions::bytes, ReturnTypes.BIGINT, 1, VARCHAR);
     add("INSTR", call(Function.STRPOS), ReturnTypes.BIGINT, 2, VARCHAR, VARCHAR);
@@ -144,6 +156,21 @@ final class ScalarFunctions {
     }
   }
 
+  /** Adds the functions that only {@link Rewrites} calls. */
+  private static void addInternal() {
+    add(
+        part("$ROW_KEY", OperandTypes.ONE_OR_MORE).withReturnTypeInference(ReturnTypes.VARCHAR),
+        TextFormats::rowKey);
+    add(
+        SqlBasicFunction.create(
+            "$IN_ARRAY", ReturnTypes.BOOLEAN_FORCE_NULLABLE, OperandTypes.ANY_ANY),
+        ScalarFunctions::inArray);
+    add(
+        SqlBasicFunction.create("$NUMERIC", ScalarFunctions::numericType, OperandTypes.ANY)
+            .withOperandTypeInference(Operators.parameters(List.of(SqlTypeName.DECIMAL))),
+        ScalarFunctions::numeric);
+  }
+
   // ---- registering functions
 
   private static void standard(String names) {
@@ -183,7 +210,7 @@ final class ScalarFunctions {
         function.parameters().stream().map(SqlTypes::name).toArray(SqlTypeName[]::new));
   }
 
-  private static SqlOperator part(String name, SqlOperandTypeChecker operands) {
+  private static SqlBasicFunction part(String name, SqlOperandTypeChecker operands) {
     return SqlBasicFunction.create(name, ReturnTypes.VARCHAR_NULLABLE, operands);
   }
 
@@ -195,6 +222,23 @@ final class ScalarFunctions {
   private static RelDataType epochMillisType(SqlOperatorBinding call) {
     boolean isTime = SqlTypeUtil.isDatetime(call.getOperandType(0));
     return ((SqlTypes) call.getTypeFactory()).of(isTime ? Type.I64 : Type.TIMESTAMP, true);
+  }
+
+  /**
+   * Calcite's idea of a scale may be too small, since {@link Scalars} skips the implicit casts that
+   * would round.
+   */
+  private static RelDataType numericType(SqlOperatorBinding call) {
+    RelDataType from = call.getOperandType(0);
+    return SqlTypeUtil.isNumeric(from)
+        ? from
+        : ((SqlTypes) call.getTypeFactory()).of(Type.decimal(Type.MAX_PRECISION, 0), true);
+  }
+
+  /** Creates the syntax node for a call of a registered function. */
+  static SqlNode createCall(String name, SqlParserPos position, List<SqlNode> arguments) {
+    return Objects.requireNonNull(Objects.requireNonNull(ROWS.get(name)).operator)
+        .createCall(position, arguments);
   }
 
   /** Returns the custom operators that must be registered with Calcite. */
@@ -224,6 +268,39 @@ final class ScalarFunctions {
 
   private static Expression bytes(List<Expression> a) {
     return Expressions.call(Function.LENGTH, Expressions.cast(a.getFirst(), Type.BYTES));
+  }
+
+  /**
+   * Converts to a number without rounding: a constant text is read like a literal, and any other as
+   * an F64.
+   */
+  private static Expression numeric(List<Expression> a) {
+    Expression value = a.getFirst();
+    if (value instanceof Literal constant
+        && constant.value() instanceof byte[] text
+        && Bytes.string(text).matches("[+-]?\\d{1,18}(\\.\\d{0,18})?")) {
+      return Expressions.literal(new BigDecimal(Bytes.string(text)));
+    }
+    return value.type().isNumber() ? value : Expressions.explicitCast(value, Type.F64);
+  }
+
+  /** Tests whether a value is in a constant array, which is given as text. */
+  private static Expression inArray(List<Expression> a) {
+    if (!(a.getLast() instanceof Literal array) || !array.type().equals(Type.TEXT)) {
+      throw Scalars.unsupported("ANY or ALL of a single value");
+    }
+    if (!(array.value() instanceof byte[] text)) {
+      return new Literal(Type.BOOL, null);
+    }
+    Type type = a.getFirst().type();
+    List<Literal> list = new ArrayList<>();
+    for (String element : SourceText.arrayElements(new String(text, StandardCharsets.UTF_8))) {
+      list.add(
+          element == null
+              ? new Literal(type, null)
+              : Parameters.of(List.of(element)).operand(0, type));
+    }
+    return list.isEmpty() ? Expressions.FALSE : Expressions.in(a.getFirst(), list);
   }
 
   /** Translates LPAD or RPAD, which pad with spaces by default. */

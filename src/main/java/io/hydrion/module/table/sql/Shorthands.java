@@ -147,7 +147,10 @@ final class Shorthands {
   private static SqlNodeList expressions(List<SqlNode> keys, SqlSelect select) {
     SqlNodeList all = new SqlNodeList(NOWHERE);
     for (SqlNode key : keys) {
-      all.add(withDirection(key, copy(meaning(Names.withoutDirection(key), select))));
+      all.add(
+          withDirection(
+              key,
+              copy(meaning(Names.withoutDirection(key), select), "DISTINCT ON and its ORDER BY")));
     }
     return all;
   }
@@ -176,14 +179,16 @@ final class Shorthands {
   /**
    * Deep-copies a syntax tree. Validation modifies nodes in place, so two clauses must not share a
    * node.
+   *
+   * @param place names the feature for the error about a subquery
    */
-  private static SqlNode copy(SqlNode node) {
+  static SqlNode copy(SqlNode node, String place) {
     SqlShuttle copier =
         new SqlShuttle() {
           @Override
           public @Nullable SqlNode visit(SqlCall call) {
             if (call.isA(SqlKind.QUERY)) {
-              throw TableException.invalid("DISTINCT ON and its ORDER BY can't have a subquery");
+              throw TableException.invalid("%s can't have a subquery", place);
             }
             CallCopyingArgHandler copy = new CallCopyingArgHandler(call, true);
             call.getOperator().acceptCall(this, call, false, copy);
@@ -193,7 +198,7 @@ final class Shorthands {
           @Override
           public SqlNode visit(SqlNodeList list) {
             return new SqlNodeList(
-                list.stream().map(Shorthands::copy).toList(), list.getParserPosition());
+                list.stream().map(part -> copy(part, place)).toList(), list.getParserPosition());
           }
 
           @Override

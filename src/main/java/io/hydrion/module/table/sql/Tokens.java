@@ -85,10 +85,12 @@ final class Tokens {
       throw TableException.invalid("there is no query");
     }
     PostgresSyntax.respell(all);
+    Samples.respell(all);
     for (int i = 0; i + 2 < all.size(); i++) {
       respell(all.subList(i, all.size()));
     }
     respellWords(all);
+
     checkComparisons(all);
     addMissingTables(all);
     respellBrackets(all);
@@ -215,7 +217,7 @@ final class Tokens {
           isCompared.set(depth);
         }
         case "FROM" -> isCompared.set(depth, tokens.get(i - 1).kind == SqlBabelParserImpl.DISTINCT);
-        case "LIKE", "ILIKE" -> isCompared.set(depth);
+        case "LIKE", "ILIKE", "~" -> isCompared.set(depth);
         case "BETWEEN" -> {
           isCompared.set(depth);
           awaitsAnd.set(depth);

@@ -38,7 +38,6 @@ import org.apache.calcite.sql.validate.SqlValidatorCatalogReader;
 import org.apache.calcite.sql.validate.SqlValidatorImpl;
 import org.apache.calcite.sql.validate.SqlValidatorNamespace;
 import org.apache.calcite.sql.validate.SqlValidatorScope;
-import org.apache.calcite.util.Litmus;
 import org.jspecify.annotations.Nullable;
 
 /** Checks names and types. A parameter in arithmetic gets the type of the other operand. */
@@ -171,17 +170,12 @@ final class Validator extends SqlValidatorImpl {
   private void inferBranches(SqlValidatorScope scope, SqlCase choice) {
     List<SqlNode> values = new ArrayList<>(choice.getThenOperands());
     values.add(Objects.requireNonNull(choice.getElseOperand()));
-    List<SqlNode> places = new ArrayList<>(values);
-    for (int i = 0; i + 1 < values.size(); i++) {
-      // COALESCE has become WHEN x IS NOT NULL THEN x, and Calcite converts only the first x.
-      SqlNode value = values.get(i);
-      Names.parts(choice.getWhenOperands().get(i))
-          .filter(part -> part.equalsDeep(value, Litmus.IGNORE))
-          .forEach(places::add);
-    }
+    // COALESCE has become a CASE with this wrapper around its values.
+    values.replaceAll(
+        value -> value.getKind() == SqlKind.CAST_NOT_NULL ? ((SqlCall) value).operand(0) : value);
     inferAll(
         scope,
-        places,
+        values,
         () ->
             values.stream()
                 .map(value -> deriveType(scope, value))
@@ -259,11 +253,14 @@ final class Validator extends SqlValidatorImpl {
   }
 
   /**
-   * Resolves the columns of USING and NATURAL joins before validating WHERE. Calcite calls this
-   * right after FROM, even for a query without WHERE.
+   * Resolves aliases, and the columns of USING and NATURAL joins before validating WHERE. Calcite
+   * calls this right after FROM, even for a query without WHERE.
    */
   @Override
   protected void validateWhereClause(SqlSelect select) {
+    if (select.getWhere() != null) {
+      select.setWhere(names(select).where(select.getWhere()));
+    }
     names(select).qualifyCommonColumns();
     super.validateWhereClause(select);
   }

@@ -87,6 +87,21 @@ class SqlDriversTest extends StoreServers {
   }
 
   @Test
+  void operatorsAndCasts_areThoseOfPostgreSql() {
+    check(
+        """
+        SELECT 'abc' ~ 'b', 'abc' ~ 'B', 'abc' ~* 'B', 'abc' !~ 'b', 'abc' !~* 'X', E'a\\nb' ~ 'a.b', NULL ~ 'a' => [[1, 0, 1, 0, 1, 1, null]]
+        SELECT i FROM t WHERE NOT s || 'b' ~ $1 AND s ~ '^a' OR FALSE @ PARAMS 1 ^b => [[1]]
+        SELECT i = ANY(ARRAY[2, 1]), i <> ALL(ARRAY[1]), d = ANY(ARRAY['2026-01-02'::date]), i = ANY('{}'), i = ANY('{2,NULL}'), i != ALL('{2, 3}'::int[]) FROM t => [[1, 0, 1, 0, null, 1]]
+        SELECT s = ANY($1), 'b",' = ANY($1::text[]), 'NULL' = ANY($1), 'b' = ANY($1) FROM t @ PARAMS 1 {a,"b\\",","NULL"} => [[1, 1, 1, 0]]
+        DELETE FROM t WHERE i = ANY(ARRAY[5, 6]) OR i = ANY($1) @ PARAMS 1 {7} => 0
+        SELECT 1 = ANY('{{1}}') => 22P02
+        SELECT n::numeric, ROUND((1 / 3)::numeric, 5), CAST('0.12345' AS numeric) + 1, $1::NUMERIC, n::decimal, n = '1.23456'::numeric, TRY_CAST('x' AS numeric) FROM t @ PARAMS 1 0.00001 => [[1.23456, 0.33333, 1.12345, 0.00001, 1.235, 1, null]]
+        SELECT format('%s', 1) => 22000
+        """);
+  }
+
+  @Test
   void describe_runsNothing() {
     check(
         """

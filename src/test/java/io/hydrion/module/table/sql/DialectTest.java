@@ -40,6 +40,19 @@ class DialectTest {
   @ParameterizedTest
   @ValueSource(
       strings = {
+        "SELECT a + b AS n, -a AS b FROM t WHERE n > 3 AND b > 0 AND n IN (SELECT c * 4 FROM u)",
+        "SELECT a + 1 AS n, COUNT(*) FROM t JOIN u USING (a) WHERE N = 2 GROUP BY n",
+        "SELECT COUNT(DISTINCT (b, a % 2)), COUNT(DISTINCT (NULLIF(b, 5), NULL)), COUNT((a, b))"
+            + " FROM t",
+        "SELECT COUNT(DISTINCT (x, y)) FROM (VALUES ('a,', ''), ('a', ','), ('', NULL), (NULL, ''))"
+            + " v(x, y)",
+        "SELECT FORMAT('{{{}}} {:5}|{:5}|{:>3}|{:<4d}|{:+05d}', a, a, 'x', 'y', b, b) FROM t",
+        "SELECT FORMAT('{1} {0:.2f} {2:,} {3:x} {4}', 1 / 3, TRUE, -1234567, -255, DATE"
+            + " '2026-01-02')",
+        "SELECT PRINTF('%% %5s|%-5s|%.1s|%03d|%+d|%X|%,d', 'a', 'b', 'cd', -a, b, -255, 1000) FROM"
+            + " t",
+        "SELECT PRINTF('%f %8.2f %.1e %g', 1.5, -2 / 3, 12345.6, 0.25), PRINTF('%2$s', 1, 'a'),"
+            + " FORMAT('{}', NULL)",
         "SELECT COUNT(*) FROM t, t s RIGHT JOIN u ON s.a = u.a",
         "SELECT COUNT(*) FROM t, t s JOIN t r ON r.a = s.a FULL JOIN u ON s.a = u.a, u v",
         "SELECT * FROM (SELECT 2 AS c) v, t NATURAL JOIN u",
@@ -149,6 +162,16 @@ class DialectTest {
           SELECT 1 /* /* */ + 1 -- */ > comment
           SELECT 9223372036854775809 - 9223372036854775808 > 64 bits
           SELECT ROUND(9223372036854775807, -1) > out of range
+          SELECT RANDOM() r FROM t WHERE r < 0.5 > two clauses
+          SELECT 1 FROM t JOIN u ON RANDOM() < 0.5 > can't be in ON
+          SELECT (SELECT c FROM u WHERE c < b ORDER BY RANDOM() LIMIT 1) FROM t > correlated
+          SELECT 1 FROM t, LATERAL (SELECT a + RANDOM()) v > correlated
+          SELECT 1 FROM t, u USING SAMPLE 1 > join can't be sampled
+          SELECT 1 FROM t TABLESAMPLE SYSTEM (1) REPEATABLE (1) > seed
+          SELECT 1 FROM t USING SAMPLE 101% > constant size
+          SELECT SUM(a) n FROM t WHERE n = 1 > Aggregate
+          SELECT PRINTF('%d', 'a') > can't format
+          SELECT FORMAT('{} {}', 1) > has no value
           SELECT a BY b FROM t > BY
           SELECT a FROM t TABLESAMPLE SUBSTITUTE('a') > TABLESAMPLE
           SELECT * FROM t PIVOT (COUNT(*) FOR a IN (1, NULL)) > PIVOT
@@ -271,6 +294,7 @@ class DialectTest {
           """
           SUBSTRING('bcd', -1, 3) > 'b'
           (1, NULLIF(1, 1)) = (1, 5) > NULL
+          (SELECT (SELECT 1 AS x WHERE x = 2) FROM (SELECT 2 AS x) v) > 1
           0.1::FLOAT = 0.1::DOUBLE PRECISION > TRUE
           LAG(1, 1, 0.5) OVER (ORDER BY 1) > 0.5
           """)

@@ -8,8 +8,12 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.util.Bytes;
+import java.util.ArrayList;
 import java.util.HexFormat;
+import java.util.List;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads the comments and string literals of an SQL statement, which SQL dialects interpret
@@ -25,6 +29,11 @@ public final class SourceText {
   /** What PostgreSQL's drivers append to a date: midnight, the client's offset, or both. */
   private static final Pattern AFTER_DATE =
       Pattern.compile("([ T]00:00[0:.]*+)? ?(Z|[+-][\\d:]++)?");
+
+  private static final Pattern ELEMENT =
+      Pattern.compile(
+          "\\G(?:^\\{|(?!^),)\\s*+(?:\"((?:[^\"\\\\]++|\\\\.)*+)\"\\s*+|([^\"\\\\{},]++))",
+          Pattern.DOTALL);
 
   private static final int DATE_LENGTH = "2000-01-01".length();
 
@@ -99,6 +108,32 @@ public final class SourceText {
     ColumnBuilder value = new ColumnBuilder(type, Budget.NONE);
     ValueText.append(value, text, 0, length);
     return new Literal(type, value.view().get(0));
+  }
+
+  /**
+   * Splits a one-dimensional array in PostgreSQL's text format, such as <code>{1,"a b",NULL}</code>
+   * .
+   *
+   * @throws TableException if it is malformed, or has more elements than a statement may have
+   *     parameters
+   */
+  public static List<@Nullable String> arrayElements(String text) {
+    List<@Nullable String> elements = new ArrayList<>();
+    int end = 0;
+    for (Matcher found = ELEMENT.matcher(text);
+        elements.size() < Placeholders.NUMBER_MAX && found.find();
+        end = found.end()) {
+      String plain = found.group(2);
+      elements.add(
+          plain == null
+              ? found.group(1).replaceAll("(?s)\\\\(.)", "$1")
+              : plain.strip().equalsIgnoreCase("NULL") ? null : plain.strip());
+    }
+    if (!text.substring(end).equals(end == 0 ? "{}" : "}")) {
+      throw SqlState.INVALID_TEXT_REPRESENTATION.error(
+          "an array is written like {1,2}, and has at most %d elements", Placeholders.NUMBER_MAX);
+    }
+    return elements;
   }
 
   private static boolean isHex(String text) {
