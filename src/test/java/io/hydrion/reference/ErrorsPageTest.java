@@ -28,10 +28,10 @@ class ErrorsPageTest {
 
   /**
    * Matches a string literal that starts with an uppercase error code and is sent directly as an
-   * error.
+   * error. The messages that an SqlState constant is given have no code.
    */
   private static final Pattern SENT =
-      Pattern.compile("(?:\\.error\\(|CommandError\\(|HttpException\\(\\s*\\d+,)" + CODE);
+      Pattern.compile("(?:(?<![A-Z])\\.error\\(|CommandError\\(|HttpException\\(\\s*\\d+,)" + CODE);
 
   /**
    * Matches a string literal that starts with an uppercase word and is returned or assigned, so

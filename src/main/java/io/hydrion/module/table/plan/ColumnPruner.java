@@ -121,10 +121,12 @@ final class ColumnPruner {
         yield new Pruned(
             new Union(inputs.stream().map(Pruned::plan).toList()), inputs.getFirst().places);
       }
-      case Plan.RandomColumn random ->
-          new Pruned(
-              new Plan.RandomColumn(prune(random.input()), random.call()),
-              IntStream.range(0, random.fields().size()).toArray());
+      case Plan.RandomColumn random -> {
+        Plan input = exact(random.input(), wanted(random.input().columns())).plan;
+        yield new Pruned(
+            new Plan.RandomColumn(input, random.call()),
+            IntStream.range(0, random.fields().size()).toArray());
+      }
       case Distinct distinct -> {
         BitSet all = new BitSet();
         all.set(0, distinct.fields().size());

@@ -61,6 +61,7 @@ public sealed interface Plan {
       case Sort sort -> new Sort(below.getFirst(), sort.keys);
       case Limit limit -> new Limit(below.getFirst(), limit.offset, limit.count);
       case Union union -> new Union(below);
+      case RandomColumn random -> new RandomColumn(below.getFirst(), random.call);
       case Distinct distinct -> new Distinct(below.getFirst());
     };
   }

@@ -51,6 +51,7 @@ class RandomDialectTest {
       text: {string} ; {text} || {text} ; {text} || {int} ; {int} || {text} ; {atom}::TEXT
       text: UPPER({text}) ; LOWER({text}) ; LTRIM({text}) ; RTRIM({text}, {text})
       text: TRIM({side} {text} FROM {text}) ; SUBSTRING({text} FROM 1 + 1 FOR 2 * 1)
+      text: FORMAT('{}:{:3}', {text}, {int}) ; PRINTF('%03d%s', {int}, {text}) ; $$'$$ ; E'\\t'
       side: BOTH ; LEADING ; TRAILING
       string: s ; S ; '1' ; '%' ; ' a ' ; '' ; 'ßİΣ' ; '--' ; '/*'
       truth: p ; q ; p ; q ; TRUE ; FALSE
@@ -60,6 +61,8 @@ class RandomDialectTest {
       bool: {text} {not} LIKE {text} ; {text} {not} ILIKE {text} ESCAPE '!' ; {text} {null}
       bool: {int} IS {not} DISTINCT FROM {int} ; {int} {compare} {any} (SELECT c FROM u)
       bool: {not} EXISTS (SELECT 1 FROM u WHERE c = b) ; {int} {not} IN (SELECT c FROM u)
+      bool: {string} ~ '^1.*$' ; {string} !~ '^[0-5]$' ; ({int} = ANY (ARRAY[{atom}, 2]))
+      bool: RANDOM() < 1 ; {atom}::int8 {compare} {atom}::float8
       link: {null} ; IS {not} TRUE ; IS {not} FALSE ; IS {not} UNKNOWN ; {compare} {not} {truth}
       link: {compare} {truth} ; IS {not} DISTINCT FROM {truth} ; AND {not} {truth} ; OR {truth}
       link: {not} BETWEEN {truth} AND {truth} ; {not} IN ({truth}, {truth})
@@ -100,6 +103,8 @@ class RandomDialectTest {
       source: (SELECT b, a FROM {source} ORDER BY a NULLS LAST, b NULLS LAST LIMIT 5)
       source: (SELECT b, COUNT(*) OVER (PARTITION BY a) AS a FROM {source})
       source: (SELECT c AS b, x.a FROM u LEFT JOIN {source} x ON c = b) ; (SELECT 1 AS b, 2 AS a)
+      source: (SELECT b, a FROM {source} y TABLESAMPLE 1000 ROWS)
+      source: (SELECT b, a + FLOOR(RANDOM())::INT AS a FROM {source})
       own: x.a ; x.b ; x.a + 1 ; x.b - x.a
       scalar: (SELECT COUNT(*) {matches}) ; (SELECT MAX(y.a) {matches}) + {own}
       filter: {not} EXISTS (SELECT 1 {matches}) ; {own} {not} IN (SELECT y.a {matches})
@@ -148,6 +153,7 @@ class RandomDialectTest {
       names: WITH {table}(b, a) AS (SELECT a, c FROM u) SELECT {item}, {item} FROM {table} {order}
       names: SELECT {item}, (SELECT MAX(c + {value}) FROM u {table} {where}) FROM t {order}
       names: SELECT {word}, {word} + 1 FROM (SELECT a AS {word} FROM t) WHERE {word} > 0
+      names: SELECT {value} n, {item} FROM t WHERE n {compare} {value} {order}
       table: t ; T ; u ; t
       name: a ; b ; A ; B
       alias: ; n ; AS {name} ; {name}
@@ -155,6 +161,7 @@ class RandomDialectTest {
       item: {value} {alias}
       total: COUNT(*) ; SUM({distinct} {value}) ; MIN({value}) FILTER (WHERE {value} > 0)
       total: MAX({value}) ; BOOL_OR({value} > 1)::INT ; BOOL_AND({value} > 0)::INT
+      total: COUNT(DISTINCT ({value}, {value}))
       group: 1 ; {value} ; a, b ; ROLLUP(a, b) ; 1, {name} ; CUBE({name}) ; (a, b) ; ROLLUP(1)
       group: GROUPING SETS ((a, b), {name}, ())
       where: ; WHERE {value} {compare} 1
