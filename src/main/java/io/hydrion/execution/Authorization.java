@@ -143,6 +143,21 @@ public final class Authorization {
   }
 
   /**
+   * Returns the keys that the client could change with another command; none if it may not run that
+   * command.
+   *
+   * @param call the command's name, and arguments that name no key
+   */
+  public static KeyPermission writableKeys(Request request, String... call) {
+    User user = request.session().auth().account();
+    CommandSpec command =
+        requireNonNull(request.worker().context().commands().findByOriginalName(call[0]));
+    return user == null
+        ? KeyPermission.ALL
+        : user.keys(command, new WordArguments(List.of(call)), request.db().index(), true);
+  }
+
+  /**
    * Checks that the client may write all keys that an incoming value links to. Those keys may still
    * link back to its name, so the client could otherwise bypass its ACL permissions through the
    * value.

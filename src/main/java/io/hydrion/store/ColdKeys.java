@@ -992,7 +992,7 @@ public final class ColdKeys {
           count(stub, ColdRecord.bodyLength(stub), 1);
           countAbsent(stub, 1);
           if (stub.type() == ValueType.OBJECT) {
-            partition.markObjectType(stub.typeName());
+            partition.markObjectType(stub, stub.typeName());
           }
           return true;
         });

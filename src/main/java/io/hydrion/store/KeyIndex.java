@@ -78,7 +78,7 @@ final class KeyIndex {
     return (int) (element >>> 32);
   }
 
-  private static int home(int hash, int mask) {
+  static int home(int hash, int mask) {
     return HashCommon.mix(hash) & mask;
   }
 

@@ -11,6 +11,7 @@ import io.hydrion.util.Slots;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -39,6 +40,7 @@ public final class Keyspace {
 
   private final AtomicInteger distantLinks = new AtomicInteger();
   private final Map<String, Runnable> objectTasks = new ConcurrentHashMap<>();
+  private final Set<String> directoryTypes = ConcurrentHashMap.newKeySet();
 
   private final Stores stores;
   private final Catalog catalog = new Catalog();
@@ -70,6 +72,7 @@ public final class Keyspace {
       shards[i] =
           new Shard(i, shardCount, stores.capacity(), seed, types, slabs, slabs::addKeyBytes);
       shards[i].objectTasks = objectTasks;
+      shards[i].directoryTypes = directoryTypes;
     }
     locks = new ShardLocks(shards);
     touched = new long[1];
@@ -118,6 +121,11 @@ public final class Keyspace {
    */
   public void onFirstObject(ObjectType type, Runnable task) {
     objectTasks.put(type.name(), task);
+  }
+
+  /** Makes partitions keep a {@link KeyDirectory} for a type. Call it before any key is loaded. */
+  public void keepDirectoryOf(ObjectType type) {
+    directoryTypes.add(type.name());
   }
 
   /** Whether any value {@linkplain ObjectValue#links links} to a key of another slot. */

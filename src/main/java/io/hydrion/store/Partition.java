@@ -15,7 +15,9 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
@@ -55,6 +57,9 @@ public final class Partition {
 
   /** The type names of all objects that this partition has ever held. */
   private final Set<String> objectTypes = new HashSet<>();
+
+  /** The directories of the types that {@linkplain Keyspace#keepDirectoryOf have one}, by name. */
+  private final Map<String, KeyDirectory> directories = new HashMap<>();
 
   private final KeyIndex keys;
 
@@ -325,6 +330,10 @@ public final class Partition {
    * accounting.
    */
   public void storeObject(Entry entry, ObjectValue value, long expireAt, int access) {
+    KeyDirectory directory = directory(value.type());
+    if (directory != null) {
+      directory.beforeStore(entry);
+    }
     if (entry.exists() && entry.isObject() && object(entry) == value) {
       setExpiry(entry, expireAt);
       takeObject(entry);
@@ -341,7 +350,7 @@ public final class Partition {
       Buffers.copy(name, 0, entry.chunk, entry.valueOffset + Integer.BYTES, name.length);
     }
     Buffers.putInt(entry.chunk, entry.valueOffset, objects.add(value));
-    markObjectType(value.type().name());
+    markObjectType(entry, value.type().name());
   }
 
   /** The memory used by module values, in bytes. */
@@ -349,7 +358,15 @@ public final class Partition {
     return objects.bytes();
   }
 
-  void markObjectType(String name) {
+  /** Returns the directory of a type's keys, or null if this partition has never held one. */
+  public @Nullable KeyDirectory directory(ObjectType type) {
+    return directories.get(type.name());
+  }
+
+  void markObjectType(Entry entry, String name) {
+    if (shard.directoryTypes.contains(name)) {
+      directories.computeIfAbsent(name, type -> new KeyDirectory(this, type)).add(entry);
+    }
     Runnable task = objectTypes.add(name) ? shard.objectTasks.get(name) : null;
     if (task != null) {
       task.run();

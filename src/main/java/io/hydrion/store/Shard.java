@@ -8,6 +8,7 @@ import java.lang.invoke.VarHandle;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
@@ -40,6 +41,9 @@ public final class Shard {
    * Keyspace#onFirstObject}.
    */
   Map<String, Runnable> objectTasks = Map.of();
+
+  /** The names of the types that have a {@link KeyDirectory}. */
+  Set<String> directoryTypes = Set.of();
 
   private final int index;
   private final int slots;

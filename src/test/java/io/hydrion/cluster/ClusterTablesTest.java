@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.HydrionClient;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawSocket;
@@ -102,6 +103,23 @@ class ClusterTablesTest extends TwoNodes {
     second.close();
     assertThat(sql(first, "0", "TABLE h")).startsWith("-CLUSTERDOWN");
     assertThat(sql(first, "0", "SELECT * FROM events('e*')")).startsWith("-");
+  }
+
+  @Test
+  void catalog_listsTheReadableTablesOfAllNodes_orFails() {
+    List.of("a", "b", "{a}2", "{b}2")
+        .forEach(key -> call(first, "TABLE.CREATE " + key + " SCHEMA 1 n I64"));
+    call(first, "ACL SETUSER u on nopass +@all ~?");
+    awaitReply(second, "ACL USERS", "u]");
+    String[] query = {
+      "TABLE.CATALOG", "SELECT table_name, data_type FROM information_schema.columns"
+    };
+    try (HydrionClient client = first.newClient()) {
+      CommandTest.run(client, "AUTH", "u", "x");
+      assertThat(CommandTest.run(client, query)).asString().contains("[[a, bigint], [b, bigint]]");
+      second.close();
+      assertThat(CommandTest.run(client, query)).asString().startsWith("-CLUSTERDOWN");
+    }
   }
 
   @Test

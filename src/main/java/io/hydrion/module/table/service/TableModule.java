@@ -55,6 +55,7 @@ public final class TableModule implements ServerModule {
     TableService tables = new TableService(context);
     context.addCommands(new TableCommands(tables).table());
     context.addCommands(new CodecCommands(tables).table());
+    context.addCommands(List.of(new CatalogCommand(context).definition()));
     context.addInfo(
         new InfoSection("GPU", Shown.WITH_ALL, out -> report(tables.gpu().status(), out)));
     context.addHealthCheck(() -> check(tables.gpu().status()));
