@@ -1,10 +1,13 @@
 package io.hydrion.module.table.service;
 
+import io.hydrion.execution.Authorization;
+import io.hydrion.execution.Request;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.sql.text.SourceCall;
 import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.module.table.sql.text.SqlStatements;
 import io.hydrion.module.table.sql.text.TableName;
+import io.hydrion.security.acl.KeyPermission;
 import io.hydrion.store.catalog.Catalog;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -47,6 +50,13 @@ final class Dependencies {
         .filter(table -> table.schema() == null)
         .map(TableName::name)
         .toList();
+  }
+
+  /** Fails unless the client may read the views and the tables behind them. */
+  void authorize(Request request) {
+    KeyPermission permission = Authorization.keys(request, false);
+    views.keySet().forEach(name -> TableAccess.require(permission, name));
+    tablesOfViews.forEach(name -> TableAccess.require(permission, name));
   }
 
   private void add(String text, boolean isView) {

@@ -1,6 +1,5 @@
 package io.hydrion.module.table.service;
 
-import io.hydrion.execution.Authorization;
 import io.hydrion.execution.Request;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Schema;
@@ -18,7 +17,6 @@ import io.hydrion.module.table.sql.text.Description;
 import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.SourceCall;
 import io.hydrion.module.table.sql.text.SourceText;
-import io.hydrion.security.acl.KeyPermission;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -60,9 +58,7 @@ final class SqlScope {
     // Only INSERT with VALUES can be longer than a query. Scanning it would stall the event loop.
     String scanned = statement.length() > SourceText.LENGTH_MAX ? "" : statement;
     dependencies = new Dependencies(request.keyspace().catalog(), request.db().index(), scanned);
-    KeyPermission permission = Authorization.keys(request, false);
-    dependencies.views.keySet().forEach(name -> TableAccess.require(permission, name));
-    dependencies.tablesOfViews.forEach(name -> TableAccess.require(permission, name));
+    dependencies.authorize(request);
     dependencies.calls.forEach(
         call -> sources.computeIfAbsent(call.function(), any -> live.open(request, call)));
   }

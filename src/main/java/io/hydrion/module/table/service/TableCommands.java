@@ -120,7 +120,7 @@ public final class TableCommands {
             .summary("An internal command that repeats a logged change of a table.")
             .event("table.apply")
             .run(refusing(TableChanges::apply)),
-        row(View.KIND, -2, "table", SINCE, tables.catalog.flags() | DENYOOM)
+        row(View.KIND, -2, "table", SINCE, tables.catalog.flags())
             .syntax("name [query column type [column type ...]]")
             .acl("table", "write")
             .trait(CommandTrait.USES_DATABASE)
@@ -168,6 +168,11 @@ public final class TableCommands {
             .summary("Adds rows to a table, all or none.")
             .event("table.insert")
             .run(refusing(TableChanges::insert)),
+        row("TABLE.KEYS", 2, "table", SINCE, READONLY | TOP_LEVEL_ONLY, "statement")
+            .complexity("O(N), N = length of the statement and its views")
+            .summary(
+                "Returns the keys that TABLE.SQL needs for a statement, also those behind views.")
+            .run(refusing(tables.views::keys)),
         row("TABLE.KILL", 2, "table", SINCE, ADMIN | NOSCRIPT, "id:integer")
             .complexity("O(1)")
             .summary("Cancels a query.")

@@ -20,6 +20,7 @@ import java.util.random.RandomGenerator;
 public final class TableService implements AutoCloseable {
   final QueryRunner runner;
   final LiveSources sources;
+  final Views views;
   final CatalogChanges catalog;
   private final Clock clock;
   private final RandomGenerator random;
@@ -30,6 +31,7 @@ public final class TableService implements AutoCloseable {
   public TableService(ModuleContext context) {
     runner = context.queries();
     sources = new LiveSources(context);
+    views = Views.of(context);
     catalog = context.catalogChanges();
     work = context.data().budget().work();
     clock = context.environment().clock();

@@ -8,10 +8,12 @@ import io.hydrion.module.table.sql.text.SourceCall;
 import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.module.table.sql.text.ViewChange;
 import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.KeyFinders;
 import io.hydrion.protocol.spec.WordArguments;
 import io.hydrion.security.acl.KeyPermission;
 import io.hydrion.store.catalog.Catalog;
+import io.hydrion.util.Bytes;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -60,6 +62,17 @@ public final class Views {
     return target.stream().anyMatch(name -> View.find(catalog, database, name) != null)
         ? target
         : List.copyOf(new Dependencies(catalog, database, statement).tables);
+  }
+
+  /** Implements TABLE.KEYS. */
+  void keys(Request request, RespWriter out) {
+    request.budget().reserve(2L * request.length(1));
+    String statement = TableArguments.text(request, 1);
+    SourceText.checkLength(statement);
+    new Dependencies(catalog, request.db().index(), statement).authorize(request);
+    List<String> keys = keys(request.db().index(), statement);
+    out.array(keys.size());
+    keys.forEach(key -> out.bulk(Bytes.utf8(key)));
   }
 
   /** Returns the views of the selected database that the client may query, sorted by name. */

@@ -23,12 +23,17 @@ final class PostgresSyntax {
   static void respell(List<Token> all) {
     for (int i = 0; i + 1 < all.size(); i++) {
       List<Token> rest = all.subList(i, all.size());
+      if (rest.getFirst().kind == SqlBabelParserImpl.INFIX_CAST
+          && startsWith(rest, "::", "JSONB?", "->")) {
+        rest.subList(0, 2).clear(); // JSON is kept as TEXT
+      }
       if (isPlaceholder(rest.getFirst())) {
         rest.getFirst().kind = SqlBabelParserImpl.HOOK;
       }
       switch (Bytes.upper(rest.getFirst().image)) {
         case "TIMESTAMP", "TIMESTAMPTZ" -> timestamp(rest);
         case "LIMIT", "OFFSET" -> count(rest.subList(1, rest.size()));
+        case "->" -> arrow(rest);
         case "FETCH" -> count(rest.subList(2, rest.size()));
         case "=", "<>", "!=" -> array(rest);
         case "::", "AS" -> {
@@ -110,6 +115,30 @@ final class PostgresSyntax {
     } else {
       tokens.removeFirst();
     }
+  }
+
+  /**
+   * Turns {@code a -> b} into the subscript {@code a[JSON_EXTRACT(b)]}, which {@link Rewrites}
+   * turns into a call with both operands. {@code ->>} is JSON_EXTRACT_STRING.
+   */
+  private static void arrow(List<Token> tokens) {
+    Token sign = tokens.removeFirst();
+    Token name = Tokens.token(SqlBabelParserImpl.IDENTIFIER, sign);
+    name.image = remove(tokens, ">") ? "JSON_EXTRACT_STRING" : "JSON_EXTRACT";
+    Token operand = tokens.getFirst();
+    if (operand.kind == SqlBabelParserImpl.UNSIGNED_INTEGER_LITERAL) {
+      operand.kind = SqlBabelParserImpl.QUOTED_STRING;
+      operand.image = "'" + operand.image + "'";
+    } else if (operand.kind != SqlBabelParserImpl.QUOTED_STRING && !isPlaceholder(operand)) {
+      throw Scalars.unsupported("-> without a string, an index or a parameter after it");
+    }
+    tokens.addAll(1, Tokens.tokens(sign, SqlBabelParserImpl.RPAREN, SqlBabelParserImpl.RBRACKET));
+    tokens.addAll(
+        0,
+        List.of(
+            Tokens.token(SqlBabelParserImpl.LBRACKET, sign),
+            name,
+            Tokens.token(SqlBabelParserImpl.LPAREN, sign)));
   }
 
   /** Returns whether the first tokens match some regular expressions, in any letter case. */

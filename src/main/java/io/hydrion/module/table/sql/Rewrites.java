@@ -133,7 +133,7 @@ final class Rewrites {
                   && type.getKind() == SqlKind.CAST
                   && SqlUtil.isNullLiteral(type.operand(0), false)
               ? cast(call.operand(0), type.operand(1), position)
-              : null;
+              : arrow(call);
       case EXTRACT ->
           call.operand(0) instanceof SqlIntervalQualifier unit
                   && Operators.unit(unit).equals("EPOCH")
@@ -393,5 +393,15 @@ final class Rewrites {
     return isOrdered
         ? SqlStdOperatorTable.WITHIN_GROUP.createCall(position, ours, a.getLast())
         : ours;
+  }
+
+  /** Completes the rewrite of a JSON operator that {@link PostgresSyntax} has begun. */
+  private static @Nullable SqlNode arrow(SqlCall subscript) {
+    return subscript.operand(1) instanceof SqlBasicCall path
+            && path.getOperator().getName().startsWith("JSON_EXTRACT")
+            && path.operandCount() == 1
+        ? path.getOperator()
+            .createCall(subscript.getParserPosition(), subscript.operand(0), path.operand(0))
+        : null;
   }
 }

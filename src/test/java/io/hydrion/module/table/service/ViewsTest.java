@@ -92,6 +92,7 @@ class ViewsTest extends StoreServers {
         [] SELECT * FROM users ORDER BY age => [[u:2, 2, bob], [u:3, 4, cy]]
         [t] CREATE VIEW w AS SELECT name, label FROM users JOIN v ON n = age
         [t] WITH v AS (SELECT 1) SELECT * FROM w ORDER BY 1 => [[bob, b], [cy, d]]
+        TABLE.KEYS TABLE"w" => [t]; TABLE.KEYS UPDATE"x"SET(TABLE"w") => [x, t]; TABLE.KEYS UPDATE"w" => [w]
         [t] DESCRIBE w => [[name, TEXT, YES], [label, TEXT, YES]]
         [t] EXPLAIN SELECT * FROM w => …Scan hashes('u:*')…
         """);
@@ -236,8 +237,26 @@ class ViewsTest extends StoreServers {
         [] SELECT * FROM events('o*1') => -ERR events are selected by…
         TABLE.LOAD copy FROM EVENTS o-* => 2
         [] SELECT stream, version, position, type, id, data, metadata FROM events('o-1') WHERE time <= now() => [[o-1, 0, 1500, paid, e1, {"sum":5}, m]]
-        [] SELECT count(*) FROM orders => [[2]]
+        [] SELECT sum((data->>'sum')::INT) FROM orders => [[12]]
         """);
+  }
+
+  @Test
+  @Integration
+  void jsonOperators_readMembersAndElements() {
+    check(
+        """
+        EVENT.APPEND e {"a":{"b":[1.10,"x\\ty",{"c":null}]},"n":2} EVENT oops
+        [] CREATE VIEW v AS SELECT data AS d FROM events('e') WHERE json_valid(data)
+        [] SELECT d->'a'->'b'->>0, v.d::jsonb->'a'->'b'->1, length(d->>'$.a.b[1]'), d->'n' FROM v => [[1.10, "x\\ty", 3, 2]]
+        [] SELECT d->>'$.a.b[2]', d->>'$.a."b"[2].c' IS NULL, d->'$.a.b[2].c' IS NULL FROM v => [[{"c":null}, 1, 0]]
+        [] SELECT d->>'b', d->>'$.n.x', json_extract_string(d, '$.a.b[3]') FROM v => [[null, null, null]]
+        [] SELECT d->>'n', count(*) FROM v WHERE d->>'n' = '2' GROUP BY d->>'n' => [[2, 1]]
+        [] SELECT d->>'$.a[*]' FROM v => -ERR a JSON path has only names and indexes…
+        [] SELECT d->> => -ERR …(SQLSTATE 0A000)
+        [] SELECT data->>'n' FROM events('e') => -ERR 'oops' is not valid JSON…
+        """);
+    assertThat(sql(client, "", "SELECT d->>$1 FROM v", "PARAMS", "1", "n")).isEqualTo("[[2]]");
   }
 
   @Test
@@ -285,6 +304,7 @@ class ViewsTest extends StoreServers {
         user,
         """
         [t] TABLE vt => -NOPERM…
+        TABLE.KEYS TABLE"vt" => -NOPERM…
         [] TABLE vs => -NOPERM…
         [] TABLE vh => [[ada]]
         [] TABLE vk => [[u:1]]

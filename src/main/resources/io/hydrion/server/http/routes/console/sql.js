@@ -125,15 +125,22 @@ export function Sql({store, table}) {
 
   const run = async () => {
     const tokens = tokensOf(text);
-    const keys = tablesOf(tokens);
+    let keys = tablesOf(tokens);
     const statement = utf8(text);
     const isChange = /^(INSERT|UPDATE|DELETE|CREATE|DROP)$/i.test(tokens[0]);
-    const command = isChange ? ['TABLE.SQL', keys.length, ...keys, statement] : ['TABLE.SQL_RO', keys.length, ...keys, statement, 'LIMIT', 0, ROWS_MAX + 1];
+    const command = () => isChange ? ['TABLE.SQL', keys.length, ...keys, statement] : ['TABLE.SQL_RO', keys.length, ...keys, statement, 'LIMIT', 0, ROWS_MAX + 1];
     const abort = new AbortController();
     const began = performance.now();
     setState({running: abort});
     try {
-      const reply = await call(command, {store, signal: abort.signal});
+      const send = words => call(words, {store, signal: abort.signal});
+      const reply = await send(command()).catch(async error => {
+        if (!/^CROSSSLOT|among the keys/.test(error.message)) {
+          throw error;
+        }
+        keys = await send(['TABLE.KEYS', statement]); // only the server knows the tables behind a view
+        return send(command());
+      });
       if (isChange) {
         setState({done: typeof reply === 'number' ? `Done: ${counted(reply, 'row')}.` : 'Done.'});
         setVersion(last => last + 1);
