@@ -119,7 +119,7 @@ final class Rewrites {
               : parent.getKind() == SqlKind.CAST ? null : Subqueries.hide(call);
       case POSIX_REGEX_CASE_SENSITIVE -> regexMatch(call, "s");
       case POSIX_REGEX_CASE_INSENSITIVE -> regexMatch(call, "is");
-      case TABLESAMPLE -> Samples.expand(call, parent);
+      case TABLESAMPLE -> SampleClauses.expand(call, parent);
       case CAST ->
           call.operandCount() == 2 ? cast(call.operand(0), call.operand(1), position) : null;
       case ROW ->

@@ -85,7 +85,7 @@ final class Tokens {
       throw TableException.invalid("there is no query");
     }
     PostgresSyntax.respell(all);
-    Samples.respell(all);
+    SampleClauses.respell(all);
     for (int i = 0; i + 2 < all.size(); i++) {
       respell(all.subList(i, all.size()));
     }

@@ -23,10 +23,10 @@ import org.apache.calcite.sql.validate.SqlValidatorUtil;
  * has only some of their forms, so all are passed through it as {@code TABLESAMPLE
  * SUBSTITUTE('keyword size unit')}.
  */
-final class Samples {
+final class SampleClauses {
   private static final String METHOD = "BERNOULLI|SYSTEM|RESERVOIR";
 
-  private Samples() {}
+  private SampleClauses() {}
 
   /** Rewrites the sample clauses among a statement's tokens. */
   static void respell(List<Token> all) {
