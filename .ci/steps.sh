@@ -36,7 +36,8 @@ once() {
 
 # The Debian packages that the steps need. A script may add its own.
 packages=(redis-server redis-tools tcl tcl-tls openssl dpkg-dev shellcheck lua5.1 g++ libfaketime nftables
-  iproute2 procps python3 python3-yaml e2fsprogs chromium chromium-driver curl prometheus haproxy)
+  iproute2 procps python3 python3-yaml e2fsprogs chromium chromium-driver curl prometheus haproxy
+  postgresql-client python3-psycopg python3-psycopg2 python3-sqlalchemy python3-pandas)
 command -v npm >/dev/null || packages+=(nodejs npm)
 
 install_programs() {
@@ -54,6 +55,7 @@ install_programs() {
     [[ " ${missing[*]} " != *" $package "* ]] || "${as_root[@]}" service "$package" stop || true
   done
   src/test/compat/reference # what the tests compare with
+  src/test/postgres/install
 }
 
 maven() { JAVA_HOME=$java_home MAVEN_OPTS="--sun-misc-unsafe-memory-access=allow -XX:TieredStopAtLevel=1 ${MAVEN_OPTS:-}" mvn -B -ntp "$@"; }

@@ -87,7 +87,7 @@ class ArchitectureTest {
           event event.segment event.index event.store event.group event.proto event.client event.service event.http
           event.command event.tool
           table.data table.encoding table table.expression table.plan table.sql.text table.sql table.aggregate
-          table.cpu table.gpu table.format table.typed table.catalog table.service table.tool
+          table.cpu table.gpu table.format table.typed table.catalog table.postgres table.service table.tool
           search.aggregate search.suggest search.text search.shape search.schema search.index search.query
           search.service
           """);
@@ -177,7 +177,7 @@ class ArchitectureTest {
     assertNoUse(
         (from, to) ->
             isIn(from, library)
-                && !packageOf(from).matches(".*\\.(service|command|http|tool)")
+                && !packageOf(from).matches(".*\\.(service|command|http|postgres|tool)")
                 && !BASIS.contains(packageOf(to))
                 && words(allowed).stream().noneMatch(name -> isIn(to, name)));
   }

@@ -31,6 +31,7 @@ import io.hydrion.config.Settings;
 import io.hydrion.config.value.ProtectedAction;
 import io.hydrion.security.acl.User;
 import io.hydrion.security.acl.Users;
+import io.hydrion.server.ModulePort;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.ListenAddress;
@@ -86,7 +87,7 @@ public final class Exposure {
         ClusterMember.checkSettings(engine);
       }
       engine.tls.start();
-      exposure.findListeners(engine.tls.encryptsHttp());
+      exposure.findListeners(engine.tls.encryptsHttp(), engine.modules.ports);
       exposure.checkLogins(engine.context.users(), engine.admission.isProtected());
       exposure.checkPeers();
       exposure.checkSwitches();
@@ -109,14 +110,15 @@ public final class Exposure {
     return List.copyOf(risks);
   }
 
-  private void findListeners(boolean encryptsHttp) {
+  private void findListeners(boolean encryptsHttp, List<ModulePort> ofModules) {
     List<String> bind = settings.get(BIND);
     addClientPort("RESP", settings.get(PORT), bind);
     addClientPort("RESP over TLS", settings.get(TLS_PORT), bind);
     addClientPort(
         encryptsHttp ? "HTTP over TLS" : "HTTP", settings.get(HTTP_PORT), settings.httpAddresses());
+    String over = settings.get(TLS_PORT) == 0 ? "" : " over TLS";
+    ofModules.forEach(port -> addClientPort(port.protocol() + over, port.number(), bind));
     if (settings.get(PORT) != 0 || settings.get(TLS_PORT) != 0) {
-      String over = settings.get(TLS_PORT) == 0 ? "" : " over TLS";
       addClientPort("RESP proxy" + over, settings.get(CLUSTER_PROXY_PORT), bind);
       addClientPort("Sentinel" + over, settings.get(SENTINEL_PORT), bind);
     }

@@ -19,6 +19,7 @@ import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.ModuleInfo;
 import io.hydrion.replication.ReplicatedState;
 import io.hydrion.replication.Replication;
+import io.hydrion.server.ModulePort;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.http.Routes;
 import java.util.ArrayList;
@@ -41,6 +42,7 @@ final class LoadedModules implements ModuleContext {
   final List<Supplier<@Nullable HealthWarning>> healthChecks = new ArrayList<>();
   final List<Watchdog.Part> livenessChecks = new ArrayList<>();
   final List<Function<HttpGateway, Routes>> routes = new ArrayList<>();
+  final List<ModulePort> ports = new ArrayList<>();
   final List<DiskPurge.Step> purges = new ArrayList<>();
   Migration migration = (cluster, migrations) -> MigratingStreams.NONE;
 
@@ -153,6 +155,11 @@ final class LoadedModules implements ModuleContext {
   @Override
   public void addRoutes(Function<HttpGateway, Routes> more) {
     routes.add(more);
+  }
+
+  @Override
+  public void addPort(ModulePort port) {
+    ports.add(port);
   }
 
   @Override

@@ -280,7 +280,7 @@ public final class Server implements AutoCloseable {
               isProcess ? settings.localIoThreads() : settings.ioThreads());
       engine.persistence.loading().begin(); // no command may run before the data has been loaded
       engine.tls.start();
-      server.listen();
+      server.listen(engine.modules.ports);
       Server hydrion = new Server(engine, server, isProcess);
       boolean keepsFiles = isProcess || settings.isExplicit(DIR);
       if (keepsFiles && (quorum != null || settings.get(CLUSTER_ENABLED))) {

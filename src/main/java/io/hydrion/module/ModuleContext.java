@@ -16,6 +16,7 @@ import io.hydrion.execution.query.QueryRunner;
 import io.hydrion.execution.session.Session;
 import io.hydrion.replication.ReplicatedState;
 import io.hydrion.replication.Replication;
+import io.hydrion.server.ModulePort;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.http.Routes;
 import java.util.List;
@@ -81,6 +82,9 @@ public interface ModuleContext {
 
   /** Adds paths to the HTTP port. Pass a lambda: an embedded server may lack the HTTP classes. */
   void addRoutes(Function<HttpGateway, Routes> routes);
+
+  /** Adds a TCP port for a protocol of the module. */
+  void addPort(ModulePort port);
 
   /**
    * Registers module data that is stored outside the keyspace, so that it is replicated and backed

@@ -8,11 +8,17 @@ import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.expiry.ActiveExpiry;
 import io.hydrion.persistence.log.Journal;
+import io.hydrion.server.ModulePort;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The parts of an engine that tests drive directly. */
 public final class EngineParts {
   private EngineParts() {}
+
+  public static List<ModulePort> ports(Engine engine) {
+    return engine.modules.ports;
+  }
 
   public static CommandExecutor executor(Engine engine) {
     return engine.executor;

@@ -30,7 +30,11 @@ public enum Program {
   HAPROXY("haproxy", "haproxy"),
   KILL("kill", "procps"),
   LUA("lua5.1", "lua5.1"),
+  NODE("node", "nodejs"),
   OPENSSL("openssl", "openssl"),
+  PSQL("psql", "postgresql-client"),
+  /** The Python that sees Debian's packages, whichever comes first on the PATH. */
+  DEBIAN_PYTHON("/usr/bin/python3", "python3"),
   SH("sh", "dash");
 
   private final String file;

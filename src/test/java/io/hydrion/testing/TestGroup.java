@@ -60,6 +60,8 @@ public final class TestGroup implements AutoCloseable {
       "0",
       "search-timeout",
       "0",
+      "postgres-port",
+      "" + TestPorts.free(),
       "http-port",
       "" + TestPorts.free()
     };

@@ -679,6 +679,11 @@ public final class Forwarder implements ClusterState.Forwarding {
   @Override
   public void close() {
     isClosed = true;
+    abandon();
+  }
+
+  @Override
+  public void abandon() {
     transport.forget(session.output());
   }
 }

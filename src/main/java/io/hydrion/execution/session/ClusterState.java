@@ -49,6 +49,12 @@ public final class ClusterState {
      */
     long heldBytes();
 
+    /**
+     * Closes the connections on which only this client waits. That cancels its queries on other
+     * nodes, and they fail with INDOUBT.
+     */
+    void abandon();
+
     /** Cancels the client's waits on other nodes, because the client has disconnected. */
     void close();
   }

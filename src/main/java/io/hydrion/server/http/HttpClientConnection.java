@@ -13,6 +13,7 @@ import io.hydrion.security.tls.Tls;
 import io.hydrion.security.tls.TlsPeer;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
+import io.hydrion.server.LoopWorkers;
 import io.hydrion.util.io.Addresses;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;

@@ -8,6 +8,7 @@ import static io.hydrion.config.Directives.TRANSPORT;
 import io.hydrion.config.ApplyHook;
 import io.hydrion.config.value.Transport;
 import io.hydrion.server.Backend;
+import io.hydrion.server.LoopWorkers;
 import io.hydrion.util.io.ListenAddress;
 import io.hydrion.util.io.OsErrors;
 import io.netty.channel.Channel;

@@ -24,6 +24,9 @@ import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.security.tls.Tls;
 import io.hydrion.server.Backend;
+import io.hydrion.server.BlockingConnection;
+import io.hydrion.server.LoopWorkers;
+import io.hydrion.server.ModulePort;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.NonBlockingThreads;
 import io.hydrion.util.io.Addresses;
@@ -70,12 +73,13 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The listeners of the RESP port and their event loops. */
+/** The listeners of the RESP ports and of the modules' ports, and their event loops. */
 public final class RespServer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(RespServer.class);
 
@@ -116,6 +120,8 @@ public final class RespServer implements AutoCloseable {
   /** The connections to other cluster nodes, or null outside cluster mode. */
   private final @Nullable NodeLinks nodeLinks;
 
+  private final LoopWorkers moduleWorkers;
+  private List<ModulePort> modulePorts = List.of();
   private @Nullable Channel unixListener;
   private @Nullable Path unixSocket;
   private volatile int port;
@@ -131,6 +137,7 @@ public final class RespServer implements AutoCloseable {
   public RespServer(Backend backend, String threadName, int localThreads) {
     this.backend = backend;
     settings = backend.settings();
+    moduleWorkers = new LoopWorkers(backend);
     transport = Transports.of(settings.get(TRANSPORT));
     Map<Executor, BatchingIoHandler> handlers = new IdentityHashMap<>();
     IoHandlerFactory batching =
@@ -208,7 +215,8 @@ public final class RespServer implements AutoCloseable {
    * Binds all configured addresses, the ports and the Unix socket. Clients that connect wait in the
    * kernel's backlog until {@link #startAccepting}.
    */
-  public void listen() throws IOException {
+  public void listen(List<ModulePort> ofModules) throws IOException {
+    modulePorts = ofModules;
     listenTcp(settings.isEphemeral(PORT));
     String path = settings.getOrNull(UNIXSOCKET);
     if (path != null && !path.isEmpty()) {
@@ -250,15 +258,20 @@ public final class RespServer implements AutoCloseable {
   private synchronized void listenTcp(boolean isAnyPort) throws IOException {
     port = 0;
     if (settings.get(PORT) != 0 || isAnyPort) {
-      port = listenOnAll(settings.get(PORT), false);
+      port = listenOnAll(settings.get(PORT), channel -> accept(channel, false));
     }
     boolean hasTls = settings.get(TLS_PORT) != 0;
     if (hasTls) {
-      listenOnAll(settings.get(TLS_PORT), true);
+      listenOnAll(settings.get(TLS_PORT), channel -> accept(channel, true));
     }
     for (int other : List.of(settings.get(CLUSTER_PROXY_PORT), settings.get(SENTINEL_PORT))) {
       if (other != 0 && !listeners.isEmpty()) {
-        listenOnAll(other, hasTls);
+        listenOnAll(other, channel -> accept(channel, hasTls));
+      }
+    }
+    for (ModulePort other : modulePorts) {
+      if (listenOnAll(other.number(), channel -> accept(channel, other)) != 0) {
+        LOG.info("{} port: {}{}", other.protocol(), other.number(), hasTls ? " (TLS)" : "");
       }
     }
     if (hasTls) {
@@ -267,11 +280,11 @@ public final class RespServer implements AutoCloseable {
   }
 
   /** Opens a port on all configured addresses, and returns its number; 0 without addresses. */
-  private int listenOnAll(int wanted, boolean isTls) throws IOException {
+  private int listenOnAll(int wanted, Consumer<Channel> accept) throws IOException {
     int first = listeners.size();
     int actual = 0;
     for (String host : settings.get(BIND)) {
-      listen(ListenAddress.of(host), actual != 0 ? actual : wanted, isTls, actual != 0);
+      listen(ListenAddress.of(host), actual != 0 ? actual : wanted, accept, actual != 0);
       if (listeners.size() > first) {
         actual = ((InetSocketAddress) listeners.get(first).localAddress()).getPort();
       }
@@ -321,12 +334,13 @@ public final class RespServer implements AutoCloseable {
     return port;
   }
 
-  private void listen(ListenAddress address, int wantedPort, boolean isTls, boolean isOpenElsewhere)
+  private void listen(
+      ListenAddress address, int wantedPort, Consumer<Channel> accept, boolean isOpenElsewhere)
       throws IOException {
     try {
       InetAddress ip =
           NameResolver.await(NameResolver.SYSTEM.resolveOrLastKnown(address.host()), LOOKUP_MILLIS);
-      listeners.add(bind(transport.serverChannel(), new InetSocketAddress(ip, wantedPort), isTls));
+      listeners.add(bind(transport.serverChannel(), new InetSocketAddress(ip, wantedPort), accept));
     } catch (IOException e) {
       String message =
           "Could not create server TCP listening socket "
@@ -388,10 +402,15 @@ public final class RespServer implements AutoCloseable {
   }
 
   private void bindUnix(Path path) throws IOException {
-    unixListener = bind(transport.domainServerChannel(), transport.domainAddress(path), false);
+    unixListener =
+        bind(
+            transport.domainServerChannel(),
+            transport.domainAddress(path),
+            channel -> accept(channel, false));
   }
 
-  private Channel bind(Class<? extends ServerChannel> type, SocketAddress address, boolean isTls)
+  private Channel bind(
+      Class<? extends ServerChannel> type, SocketAddress address, Consumer<Channel> accept)
       throws IOException {
     ServerBootstrap bootstrap =
         new ServerBootstrap()
@@ -421,7 +440,8 @@ public final class RespServer implements AutoCloseable {
                 new ChannelInitializer<Channel>() {
                   @Override
                   protected void initChannel(Channel channel) {
-                    accept(channel, isTls);
+                    transport.keepAlive(channel, settings.get(TCP_KEEPALIVE));
+                    accept.accept(channel);
                   }
                 });
     if (address instanceof InetSocketAddress) {
@@ -436,8 +456,11 @@ public final class RespServer implements AutoCloseable {
     return future.channel();
   }
 
+  private void accept(Channel channel, ModulePort to) {
+    BlockingConnection.accept(backend, moduleWorkers.of(channel.eventLoop()), channel, to);
+  }
+
   private void accept(Channel channel, boolean isTls) {
-    transport.keepAlive(channel, settings.get(TCP_KEEPALIVE));
     SessionAddresses addresses =
         Transports.isDomain(channel)
             ? SessionAddresses.unix(requireNonNull(unixSocket))
@@ -590,6 +613,7 @@ public final class RespServer implements AutoCloseable {
     loops.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();
     replicationLoop.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();
     acceptor.terminationFuture().awaitUninterruptibly();
+    moduleWorkers.retire();
     if (unixSocket != null && !UnixSockets.isInUse(unixSocket)) {
       LOG.info("Removing the unix socket file.");
       unixSocket.toFile().delete();

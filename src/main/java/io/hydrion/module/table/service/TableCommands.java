@@ -31,7 +31,9 @@ import io.hydrion.protocol.spec.Arguments;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.KeyFinders;
 import io.hydrion.protocol.spec.KeySpec;
+import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.SeededHash;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -64,7 +66,7 @@ public final class TableCommands {
           + " [<SORTBY count expression [ASC | DESC]>] [LIMIT offset count] [DISTINCT]";
 
   private static final String OPTIONS =
-      " [FORMAT <ROWS | COLUMNS | ARROW | CSV>] [TIMEOUT milliseconds]"
+      " [FORMAT <ROWS | COLUMNS | ARROW | CSV | POSTGRES formats>] [TIMEOUT milliseconds]"
           + " [DEVICE <AUTO | GPU | CPU>] [<WITHCURSOR COUNT rows>]";
 
   private static final String LOAD_OPTIONS =
@@ -285,17 +287,27 @@ public final class TableCommands {
             .summary("Reads query results in pages.")
             .container();
     container
+        .sub("CLOSE", 3, SINCE, READONLY | TOP_LEVEL_ONLY, "cursor")
+        .complexity("O(1)")
+        .summary("Closes the cursor of a query without keys.")
+        .run(refusing((request, out) -> deleteCursor(request, out, false)));
+    container
         .sub("DEL", 4, SINCE, READONLY | TOP_LEVEL_ONLY, "key cursor")
         .keys(2, 2, 1, "RO ACCESS")
         .complexity("O(1)")
         .summary("Closes a cursor.")
-        .run(refusing(this::deleteCursor));
+        .run(refusing((request, out) -> deleteCursor(request, out, true)));
+    container
+        .sub("FETCH", -3, SINCE, READONLY | TOP_LEVEL_ONLY, "cursor [COUNT rows]")
+        .complexity("O(N), N = rows returned")
+        .summary("Returns the next rows of a query without keys.")
+        .run(refusing((request, out) -> readCursor(request, out, false)));
     container
         .sub("READ", -4, SINCE, READONLY | TOP_LEVEL_ONLY, "key cursor [COUNT rows]")
         .keys(2, 2, 1, "RO ACCESS")
         .complexity("O(N), N = rows returned")
         .summary("Returns the next rows of a query's result.")
-        .run(refusing(this::readCursor));
+        .run(refusing((request, out) -> readCursor(request, out, true)));
     return container;
   }
 
@@ -368,13 +380,10 @@ public final class TableCommands {
     int keys = (int) TableArguments.number(request, 1, 0, request.argc() - 2);
     TableStages stages = parser.parse(request, 2 + keys);
     Inputs inputs = inputs(request, keys, stages);
-    if (keys == 0 && stages.cursorRows() > 0) {
-      throw TableException.invalid("a cursor belongs to a key: name any table, or use INTO");
-    }
     if (tryAnswerInline(inputs, stages, out)) {
       return;
     }
-    DatabaseKey owner = TableAccess.name(request, 2);
+    DatabaseKey owner = cursorOwner(request, keys > 0);
     Query query = stages.newQuery(tables);
     SqlScope scope = stages.scope(tables, query);
     tables.reply(
@@ -405,7 +414,7 @@ public final class TableCommands {
    * few rows. Waking another thread would take longer. Returns false if the query does not qualify.
    */
   private boolean tryAnswerInline(Inputs inputs, TableStages stages, RespWriter out) {
-    if (stages.device() == GpuEngine.Choice.GPU || stages.cursorRows() > 0 || stages.describes()) {
+    if (stages.device() == GpuEngine.Choice.GPU || stages.describes()) {
       return false;
     }
     Query query = tables.smallQuery(stages.timeoutMillis(), INLINE_BYTES_MAX);
@@ -413,11 +422,22 @@ public final class TableCommands {
       Map<String, Plan> scans = inputs.scans();
       Plan plan = stages.planIfShort(scans, query);
       Result result = plan == null ? null : CpuEngine.executeFew(plan, query);
-      if (result == null) {
+      boolean hasCursor = stages.cursorRows() > 0;
+      if (result == null || (hasCursor && result.rows() > stages.cursorRows())) {
         return false;
       }
       Budget budget = query.budget();
-      out.collect(budget, () -> TableReplies.write(result, stages.format(), budget, out));
+      out.collect(
+          budget,
+          () -> {
+            if (hasCursor) {
+              out.array(2);
+            }
+            TableReplies.write(result, stages.format(), budget, out);
+            if (hasCursor) {
+              out.integer(0);
+            }
+          });
       return true;
     } catch (NoMemoryException | BudgetException e) {
       return false;
@@ -457,18 +477,20 @@ public final class TableCommands {
   /**
    * A cursor over the unread rows of a query result.
    *
-   * @param owner the query's first key
+   * @param owner the query's first key, or an empty one if it has none
    * @param id the cursor ID, or 0 until the cursor is first registered
    */
   private record TableCursor(
-      DatabaseKey owner, long id, Result result, TableReplies.Format format, long next)
+      DatabaseKey owner, long id, Result result, TableReplies.Encoding format, long next)
       implements Cursors.Cursor {}
 
   /** Replies with a cursor's next rows and its ID, which is 0 if no rows remain. */
   private void read(TableCursor cursor, long rows, RunningQuery query, RespWriter out) {
-    long end = cursor.next + rows;
+
     out.array(2);
-    TableReplies.write(cursor.result.slice(cursor.next, rows), cursor.format, query.budget(), out);
+    long end =
+        TableReplies.writePage(
+            cursor.result, cursor.next, rows, cursor.format, query.budget(), out);
     if (end >= cursor.result.rows()) {
       out.integer(0);
       return;
@@ -477,15 +499,30 @@ public final class TableCommands {
     if (cursor.id == 0 && cursors.count(DatabaseKey.class::isInstance) >= CURSORS_MAX) {
       throw NoMemoryException.forWork(CURSORS_MAX + " cursors are open already");
     }
-    long id = cursor.id == 0 ? lastCursorId.incrementAndGet() : cursor.id;
+    long id = cursor.id == 0 ? newCursorId(cursor) : cursor.id;
     out.integer(id);
     TableCursor rest = new TableCursor(cursor.owner, id, cursor.result, cursor.format, end);
     cursors.put(cursor.owner, id, rest, CURSOR_IDLE_MILLIS, query);
   }
 
-  private Cursors.Taken<TableCursor> takeCursor(Request request) {
-    long id = TableArguments.number(request, 3, 1, Long.MAX_VALUE);
-    DatabaseKey owner = TableAccess.name(request, 2);
+  /**
+   * The PostgreSQL port does not notice a failover, so its cursors need IDs that no other node has.
+   */
+  private long newCursorId(TableCursor cursor) {
+    return cursor.format.format() == TableReplies.Format.POSTGRES
+        ? SeededHash.newSeed() >>> 1 | 1
+        : lastCursorId.incrementAndGet();
+  }
+
+  private static DatabaseKey cursorOwner(Request request, boolean hasKey) {
+    return hasKey
+        ? TableAccess.name(request, 2)
+        : new DatabaseKey(request.db().index(), new ByteKey(Bytes.EMPTY));
+  }
+
+  private Cursors.Taken<TableCursor> takeCursor(Request request, boolean hasKey) {
+    long id = TableArguments.number(request, hasKey ? 3 : 2, 1, Long.MAX_VALUE);
+    DatabaseKey owner = cursorOwner(request, hasKey);
     Cursors.Taken<TableCursor> taken =
         tables.runner.cursors().take(owner, id, request.session().auth().user(), TableCursor.class);
     if (taken == null) {
@@ -494,19 +531,21 @@ public final class TableCommands {
     return taken;
   }
 
-  private void readCursor(Request request, RespWriter out) {
-    boolean hasCount = request.argc() == 6 && request.is(4, "count");
-    if (request.argc() > 4 && !hasCount) {
+  private void readCursor(Request request, RespWriter out, boolean hasKey) {
+    int option = hasKey ? 4 : 3;
+    boolean hasCount = request.argc() == option + 2 && request.is(option, "count");
+    if (request.argc() > option && !hasCount) {
       throw new CommandError(Errors.SYNTAX);
     }
-    long rows = hasCount ? TableArguments.number(request, 5, 1, Integer.MAX_VALUE) : CURSOR_ROWS;
-    Cursors.Taken<TableCursor> taken = takeCursor(request);
+    long rows =
+        hasCount ? TableArguments.number(request, option + 1, 1, Integer.MAX_VALUE) : CURSOR_ROWS;
+    Cursors.Taken<TableCursor> taken = takeCursor(request, hasKey);
     tables.reply(
         request, out, taken.budget(), (query, to) -> read(taken.cursor(), rows, query, to));
   }
 
-  private void deleteCursor(Request request, RespWriter out) {
-    takeCursor(request).budget().releaseAll();
+  private void deleteCursor(Request request, RespWriter out, boolean hasKey) {
+    takeCursor(request, hasKey).budget().releaseAll();
     out.ok();
   }
 

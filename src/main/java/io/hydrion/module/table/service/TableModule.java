@@ -1,5 +1,8 @@
 package io.hydrion.module.table.service;
 
+import io.hydrion.module.table.postgres.PostgresPort;
+import io.hydrion.server.ModulePort;
+import static io.hydrion.config.DirectiveTypes.bool;
 import static io.hydrion.config.DirectiveTypes.integer;
 import static io.hydrion.execution.metrics.MetricFamily.counter;
 import static io.hydrion.execution.metrics.MetricFamily.gauge;
@@ -23,6 +26,10 @@ import org.jspecify.annotations.Nullable;
 public final class TableModule implements ServerModule {
   public static final Directive<Integer> TABLE_QUERY_TIMEOUT_MAX =
       integer("table-query-timeout-max", 1, Integer.MAX_VALUE, 300_000).hiddenName();
+  public static final Directive<Integer> POSTGRES_PORT =
+      integer("postgres-port", 0, 65535, 0).immutable().hiddenName();
+  private static final Directive<Boolean> POSTGRES_ALLOW_CLEARTEXT =
+      bool("postgres-allow-cleartext", "no").hiddenName();
 
   private static final MetricFamily GPU_READY =
       gauge("gpu_ready", "1 if the GPU has passed its self-test and is used");
@@ -47,7 +54,7 @@ public final class TableModule implements ServerModule {
 
   @Override
   public List<Directive<?>> directives() {
-    return List.of(TABLE_QUERY_TIMEOUT_MAX);
+    return List.of(TABLE_QUERY_TIMEOUT_MAX, POSTGRES_PORT, POSTGRES_ALLOW_CLEARTEXT);
   }
 
   @Override
@@ -60,6 +67,15 @@ public final class TableModule implements ServerModule {
         new InfoSection("GPU", Shown.WITH_ALL, out -> report(tables.gpu().status(), out)));
     context.addHealthCheck(() -> check(tables.gpu().status()));
     context.onClose(tables::close);
+    int port = context.environment().settings().get(POSTGRES_PORT);
+    if (port != 0) {
+      PostgresPort postgres =
+          new PostgresPort(
+              context,
+              Views.of(context)::keys,
+              POSTGRES_ALLOW_CLEARTEXT);
+      context.addPort(new ModulePort("PostgreSQL", port, postgres::serve));
+    }
   }
 
   private static void report(GpuStatus gpu, MetricSink out) {

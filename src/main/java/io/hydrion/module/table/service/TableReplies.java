@@ -8,6 +8,7 @@ import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.format.ArrowWriter;
 import io.hydrion.module.table.format.CsvWriter;
+import io.hydrion.module.table.format.PostgresWriter;
 import io.hydrion.module.table.plan.Field;
 import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.protocol.RespWriter;
@@ -19,6 +20,9 @@ import java.util.List;
 
 /** Writes query results as RESP replies. Runs on the query's own thread. */
 final class TableReplies {
+  /** A cursor's page in the format POSTGRES ends with the row that reaches this size. */
+  private static final int PAGE_BYTES = 500 * 1024;
+
   private TableReplies() {}
 
   /** The reply formats for a query result. */
@@ -30,11 +34,53 @@ final class TableReplies {
     /** Replies with an Apache Arrow IPC stream in one bulk string. */
     ARROW,
     /** Replies with CSV, including a header line, in one bulk string. */
-    CSV
+    CSV,
+    /**
+     * Replies with the column names and types, followed by PostgreSQL's DataRow messages in one
+     * bulk string.
+     */
+    POSTGRES
+  }
+
+  /**
+   * A reply format with its argument.
+   *
+   * @param columnFormats only for POSTGRES: which columns are text and which are binary; see {@link
+   *     PostgresWriter}
+   */
+  record Encoding(Format format, String columnFormats) {}
+
+  /** Writes up to {@code rowsMax} rows from an index on, and returns the index after them. */
+  static long writePage(
+      Result result, long from, long rowsMax, Encoding encoding, Budget budget, RespWriter out) {
+    if (encoding.format == Format.POSTGRES) {
+      return from + dataRows(result, from, rowsMax, PAGE_BYTES, encoding, budget, out);
+    }
+    write(result.slice(from, rowsMax), encoding, budget, out);
+    return from + rowsMax;
+  }
+
+  private static long dataRows(
+      Result result,
+      long from,
+      long rowsMax,
+      int bytesMax,
+      Encoding encoding,
+      Budget budget,
+      RespWriter out) {
+    Budget buffer = budget.child();
+    PostgresWriter writer =
+        new PostgresWriter(encoding.columnFormats, result.fields().size(), buffer);
+    long rows = writer.write(result, from, rowsMax, bytesMax);
+    head(result.fields(), out);
+    out.bulk(writer.bytes(), 0, writer.length());
+    buffer.releaseAll();
+    return rows;
   }
 
   /** Writes a query result's column names and values as a reply in the given format. */
-  static void write(Result result, Format format, Budget budget, RespWriter out) {
+  static void write(Result result, Encoding encoding, Budget budget, RespWriter out) {
+    Format format = encoding.format;
     try {
       switch (format) {
         case ROWS -> {
@@ -57,6 +103,8 @@ final class TableReplies {
             }
           }
         }
+        case POSTGRES ->
+            dataRows(result, 0, Long.MAX_VALUE, Integer.MAX_VALUE, encoding, budget, out);
         case ARROW, CSV -> {
           RespWriter stream = new RespWriter();
           if (format == Format.ARROW) {

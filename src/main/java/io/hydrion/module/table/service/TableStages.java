@@ -94,6 +94,7 @@ final class TableStages {
   private final List<Stage> stages = new ArrayList<>();
   private int at;
   private TableReplies.@Nullable Format format;
+  private String columnFormats = "";
   private boolean describes;
   private long cursorRows;
   private long timeoutMillis = TIMEOUT_MILLIS;
@@ -130,8 +131,9 @@ final class TableStages {
     return this;
   }
 
-  TableReplies.Format format() {
-    return format == null ? TableReplies.Format.ROWS : format;
+  TableReplies.Encoding format() {
+    return new TableReplies.Encoding(
+        format == null ? TableReplies.Format.ROWS : format, columnFormats);
   }
 
   /** Returns the cursor's page size in rows, or 0 if the whole result is returned at once. */
@@ -263,6 +265,9 @@ final class TableStages {
         format = TableReplies.Format.ARROW;
       } else if (accept("csv")) {
         format = TableReplies.Format.CSV;
+      } else if (accept("postgres")) {
+        format = TableReplies.Format.POSTGRES;
+        columnFormats = text();
       } else if (accept("columns")) {
         format = TableReplies.Format.COLUMNS;
       } else {

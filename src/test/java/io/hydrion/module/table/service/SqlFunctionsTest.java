@@ -127,9 +127,10 @@ class SqlFunctionsTest extends CommandTest {
     assertThat(run("TABLE.EXPLAIN", "0", "SQL", "SELECT 1")).asString().contains("Scan");
     assertThat(run("TABLE.SQL", "0", "DROP TABLE t")).asString().contains("must be the first key");
     assertThat(run("TABLE.QUERY", "0", "DISTINCT")).asString().contains("without a table");
-    assertThat(run("TABLE.SQL", "0", "SELECT 1", "WITHCURSOR", "COUNT", "1"))
+    assertThat(run("TABLE.SQL", "0", "VALUES (7), (8)", "WITHCURSOR", "COUNT", "1"))
         .asString()
-        .contains("belongs to a key");
+        .endsWith("[[7]]], 1]");
+    assertThat(run("TABLE.CURSOR", "FETCH", "1")).asString().endsWith("[[8]]], 0]");
   }
 
   @Test

@@ -1,26 +1,25 @@
-package io.hydrion.server.http;
+package io.hydrion.server;
 
 import io.hydrion.execution.Worker;
-import io.hydrion.server.Backend;
 import io.hydrion.util.NonBlockingThreads;
 import io.netty.channel.EventLoop;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
 /** The worker of each event loop, created when the loop gets its first client. Thread-safe. */
-final class LoopWorkers {
+public final class LoopWorkers {
   /** How long one client's commands may run before the event loop serves its other clients. */
   private static final long TIME_SLICE_NANOS = 2_000_000;
 
   private final Backend backend;
   private final Map<EventLoop, Worker> workers = new ConcurrentHashMap<>();
 
-  LoopWorkers(Backend backend) {
+  public LoopWorkers(Backend backend) {
     this.backend = backend;
   }
 
   /** The worker of a loop; only the loop itself may use it. */
-  Worker of(EventLoop loop) {
+  public Worker of(EventLoop loop) {
     return workers.computeIfAbsent(
         loop,
         any -> {
@@ -32,7 +31,7 @@ final class LoopWorkers {
   }
 
   /** Retires all workers, once their loops have ended. */
-  void retire() {
+  public void retire() {
     workers.values().forEach(Worker::retire);
     workers.clear();
   }

@@ -1,0 +1,182 @@
+package io.hydrion.module.table.postgres;
+
+import static io.hydrion.module.table.postgres.PostgresException.CANCELLED;
+import static io.hydrion.module.table.postgres.PostgresException.LIMIT_EXCEEDED;
+import static io.hydrion.module.table.postgres.PostgresException.NOT_SUPPORTED;
+import static io.hydrion.module.table.postgres.PostgresException.PROTOCOL_VIOLATION;
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.memory.Heap;
+import io.hydrion.module.table.sql.text.SqlLexer;
+import io.hydrion.module.table.sql.text.TableName;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs COPY TO STDOUT, which streams a query's rows, and COPY FROM STDIN, which collects all rows
+ * for one TABLE.LOAD and so adds all or none.
+ */
+final class CopyStatement {
+  /** The memory for each byte of incoming rows: a buffer that doubles, and the command. */
+  private static final int COPIES = 3;
+
+  private static final Pattern LINE = Pattern.compile("^line (\\d+)");
+
+  private final PostgresSession session;
+  private final MessageChannel channel;
+  private final String text;
+  private final SqlLexer in;
+  private long reservedBytes;
+
+  /**
+   * @param in has read the word COPY of the text
+   */
+  CopyStatement(PostgresSession session, String text, SqlLexer in) {
+    this.session = session;
+    this.text = text;
+    this.in = in;
+    channel = session.channel;
+  }
+
+  /** Returns the number of rows. */
+  long run() {
+    try {
+      if (in.isAt("(")) {
+        return copyOut(new PreparedSql(parenthesized()));
+      }
+      int start = in.peek(0).start();
+      TableName table = TableName.read(in);
+      String from = " FROM " + text.substring(start, in.peek(0).start());
+      PreparedSql query =
+          new PreparedSql("SELECT " + (in.isAt("(") ? parenthesized() : "*") + from);
+      if (table.schema() != null || !in.accept("from", "stdin")) {
+        return copyOut(query);
+      }
+      CopyFormat format = CopyFormat.parse(in);
+      return (Long)
+          requireNonNull(
+              session.transaction.change(
+                  () -> copyIn(table.name(), session.executor.describe(query), format)));
+    } finally {
+      reserve(0);
+    }
+  }
+
+  private String parenthesized() {
+    int start = in.next().end();
+    for (int depth = 0; depth > 0 || !in.isAt(")"); in.next()) {
+      if (in.isAtEnd()) {
+        throw SessionStatement.unexpected(in);
+      }
+      depth += in.isAt("(") ? 1 : in.isAt(")") ? -1 : 0;
+    }
+    return text.substring(start, in.next().start());
+  }
+
+  private void reserve(long totalBytes) {
+    session.client.reserve(totalBytes - reservedBytes);
+    reservedBytes = totalBytes;
+  }
+
+  /** Writes a CopyInResponse or CopyOutResponse, which says that all columns are text. */
+  private void respond(char type, List<ResultColumn> columns) {
+    channel.begin(type).int8(0).int16(columns.size());
+    columns.forEach(column -> channel.int16(0));
+    channel.end();
+  }
+
+  private long copyOut(PreparedSql query) {
+    if (!query.isQuery() || !in.accept("to", "stdout")) {
+      throw new PostgresException(
+          NOT_SUPPORTED,
+          "COPY fills a table FROM STDIN, or sends a table or query TO STDOUT; for a file, use"
+              + " psql's \\copy");
+    }
+    query.checkParameterCount(0);
+    CopyFormat format = CopyFormat.parse(in);
+    try (RowStream rows = session.executor.query(query, List.of(), "t")) {
+      respond('H', rows.columns);
+      if (format.hasHeader()) {
+        send(
+            RowStream.encode(
+                List.of(rows.columns.stream().map(column -> Bytes.utf8(column.name())).toList())),
+            format);
+      }
+      long count = rows.read(Long.MAX_VALUE, page -> send(page, format));
+      channel.begin('c').end();
+      return count;
+    }
+  }
+
+  private void send(ByteBuffer rows, CopyFormat format) {
+    long bytes = format.encodedBytesMax(rows.remaining());
+    if (bytes > 1 << 30) {
+      throw new PostgresException(LIMIT_EXCEEDED, "a row is too large for COPY");
+    }
+    reserve(2 * bytes);
+    ByteBuffer out = ByteBuffer.wrap(Heap.newBytes((int) bytes));
+    format.encode(rows, out);
+    channel.write(out.flip());
+  }
+
+  private @Nullable Object copyIn(String key, List<ResultColumn> columns, CopyFormat format) {
+    respond('G', columns);
+    channel.flush();
+    RespWriter command = receive(key, new CopyDecoder(format, columns));
+    reserve(command.bytes().length);
+    try {
+      return session.executor.call(command, true);
+    } catch (PostgresException e) {
+      // The line's number counts the header that the decoder has added.
+      throw format.hasHeader()
+          ? e
+          : new PostgresException(
+              e.state(),
+              LINE.matcher(e.getMessage())
+                  .replaceFirst(line -> "line " + (Long.parseLong(line.group(1)) - 1)));
+    }
+  }
+
+  /** Reads messages up to CopyDone, and returns the command that loads their rows. */
+  private RespWriter receive(String key, CopyDecoder decoder) {
+    while (receiveNext(decoder)) {
+      session.executor.checkCancelled();
+      if (decoder.length() > channel.bytesMax()) {
+        throw new PostgresException(
+            LIMIT_EXCEEDED,
+            "one COPY takes at most "
+                + channel.bytesMax()
+                + " bytes: split the file, or use hydrion table load");
+      } else if (COPIES * decoder.length() > reservedBytes) {
+        reserve(COPIES * decoder.length() + reservedBytes / 8);
+      }
+    }
+    List<String> words =
+        List.of("TABLE.LOAD", key, "XX", "FORMAT", "CSV", "HEADER", "DELIMITER", ",", "NULL", "");
+    RespWriter command = new RespWriter();
+    command.array(words.size() + 1L);
+    words.forEach(word -> command.bulk(Bytes.utf8(word)));
+    decoder.finish(command);
+    return command;
+  }
+
+  private boolean receiveNext(CopyDecoder decoder) {
+    try (FrontendMessage message = channel.read()) {
+      if (message == null) {
+        throw new PostgresException(PROTOCOL_VIOLATION, "the connection has ended during COPY");
+      }
+      switch (message.type()) {
+        case 'd' -> decoder.add(message.content());
+        case 'c', 'H', 'S' -> {} // a client may send Flush or Sync before it knows of the COPY
+        case 'f' ->
+            throw new PostgresException(CANCELLED, "COPY from stdin failed: " + message.string());
+        default -> throw message.invalid();
+      }
+      return message.type() != 'c';
+    }
+  }
+}

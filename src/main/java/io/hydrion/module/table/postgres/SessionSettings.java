@@ -1,0 +1,242 @@
+package io.hydrion.module.table.postgres;
+
+import static io.hydrion.module.table.postgres.PostgresException.INVALID_SETTING;
+import static io.hydrion.module.table.postgres.PostgresException.NOT_SUPPORTED;
+import static io.hydrion.module.table.postgres.PostgresException.UNKNOWN_SETTING;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.hydrion.execution.session.Session;
+import io.hydrion.module.table.Schema;
+import io.hydrion.util.Bytes;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The settings of SET and SHOW. Most exist only because drivers ask for them, and accept only the
+ * values that describe what this server does anyway.
+ */
+final class SessionSettings {
+  static final String READ_ONLY_MODE = "transaction_read_only";
+  static final String ISOLATION = "transaction_isolation";
+
+  private static final String DEFAULT_READ_ONLY = "default_" + READ_ONLY_MODE;
+  private static final int VALUE_LENGTH_MAX = 256;
+  private static final String ON = "on|true|yes|1";
+  private static final String BOOLEAN = ON + "|off|false|no|0";
+  private static final Pattern DURATION = Pattern.compile("(\\d{1,10}) ?(ms|s|min|h|)");
+
+  /**
+   * @param accepted a regular expression for the values, in lower case
+   * @param isFixed whether all of them mean the same as the initial one
+   */
+  private record Setting(String name, String initial, String accepted, boolean isFixed) {
+    boolean accepts(String value) {
+      return value.length() <= VALUE_LENGTH_MAX
+          && (value.equalsIgnoreCase(initial) || Bytes.lower(value).matches(accepted));
+    }
+  }
+
+  private static final List<Setting> ALL =
+      List.of(
+          variable("application_name", "", ".*"),
+          fixed("bytea_output", "hex"),
+          fixed("client_encoding", "UTF8", "'?(utf[-_]?8|unicode|sql_ascii)'?"),
+          variable("client_min_messages", "notice", "debug[1-5]?|log|warning|error"),
+          fixed("DateStyle", "ISO, MDY", "iso(, ?(mdy|dmy|ymd))?"),
+          fixed("default_" + ISOLATION, "read committed", "read uncommitted"),
+          variable(DEFAULT_READ_ONLY, "off", BOOLEAN),
+          variable("extra_float_digits", "1", "[123]"),
+          fixed("idle_in_transaction_session_timeout", "0"),
+          fixed("integer_datetimes", "on"),
+          variable("IntervalStyle", "postgres", "postgres_verbose|sql_standard|iso_8601"),
+          fixed("is_superuser", "off"),
+          fixed("lc_collate", "C"),
+          fixed("lock_timeout", "0"),
+          fixed("max_identifier_length", Integer.toString(Schema.NAME_MAX)),
+          fixed("max_index_keys", "1"),
+          variable("search_path", "public", "(.*[ ,\"])?public([ ,\"].*)?"),
+          fixed("server_encoding", "UTF8"),
+          fixed("server_version", "15.0"),
+          fixed("server_version_num", "150000"),
+          fixed("standard_conforming_strings", "on", ON),
+          variable("statement_timeout", "30s", DURATION.pattern()),
+          fixed("TimeZone", "UTC", "(etc/)?(utc|gmt|zulu)|(utc|gmt)?[-+]?00?(:00)?"),
+          fixed(ISOLATION, "read committed", "read uncommitted"),
+          variable(READ_ONLY_MODE, "off", BOOLEAN));
+
+  /** The settings whose values the client is told without asking. */
+  private static final List<String> REPORTED =
+      List.of(
+          "application_name",
+          "client_encoding",
+          "DateStyle",
+          DEFAULT_READ_ONLY,
+          "in_hot_standby",
+          "integer_datetimes",
+          "IntervalStyle",
+          "is_superuser",
+          "server_encoding",
+          "server_version",
+          "session_authorization",
+          "standard_conforming_strings",
+          "TimeZone");
+
+  /** The values that have been set for the session, and for the transaction only. Immutable. */
+  record Assigned(Map<String, String> session, Map<String, String> local) {}
+
+  private final Session session;
+  private final BooleanSupplier isReplica;
+  private final Map<String, String> reported = new HashMap<>();
+  private Map<String, String> atStartup = Map.of();
+  private Assigned assigned = new Assigned(Map.of(), Map.of());
+  private String database = "";
+
+  SessionSettings(Session session, BooleanSupplier isReplica) {
+    this.session = session;
+    this.isReplica = isReplica;
+  }
+
+  private static Setting variable(String name, String initial, String accepted) {
+    return new Setting(name, initial, accepted, false);
+  }
+
+  private static Setting fixed(String name, String value, String synonyms) {
+    return new Setting(name, value, synonyms, true);
+  }
+
+  private static Setting fixed(String name, String value) {
+    return fixed(name, value, Pattern.quote(value));
+  }
+
+  private static Setting find(String name) {
+    for (Setting setting : ALL) {
+      if (setting.name.equalsIgnoreCase(name)) {
+        return setting;
+      }
+    }
+    throw new PostgresException(
+        UNKNOWN_SETTING, "unrecognized configuration parameter \"" + name + "\"");
+  }
+
+  /** Applies the parameters of the StartupMessage, to which RESET returns. */
+  void start(String databaseName, Map<String, String> parameters, MessageChannel channel) {
+    database = databaseName;
+    parameters.forEach(
+        (name, value) -> {
+          if (name.equalsIgnoreCase("TimeZone") && !find(name).accepts(value)) {
+            // pgJDBC always sends the zone of its JVM, so this cannot be an error.
+            channel.warn("the session's time zone is UTC, not " + value);
+          } else {
+            set(name, value, false);
+          }
+        });
+    atStartup = assigned.session;
+    session.labels().setLibraryName("postgres");
+  }
+
+  /**
+   * @param value null for the value at the start of the session
+   * @param isLocal whether the value lasts only until the transaction ends
+   */
+  void set(String name, @Nullable String value, boolean isLocal) {
+    Setting setting = find(name);
+    String next = value == null ? atStartup.getOrDefault(setting.name, setting.initial) : value;
+    if (!setting.accepts(next)) {
+      throw setting.isFixed
+          ? new PostgresException(
+              NOT_SUPPORTED, setting.name + " is always \"" + setting.initial + "\" on this server")
+          : new PostgresException(
+              INVALID_SETTING,
+              "invalid value for parameter \"" + setting.name + "\": \"" + next + "\"");
+    } else if (setting.isFixed) {
+      return;
+    } else if (setting.accepted.equals(BOOLEAN)) {
+      next = Bytes.lower(next).matches(ON) ? "on" : "off";
+    }
+    assigned = new Assigned(new HashMap<>(assigned.session), new HashMap<>(assigned.local));
+    assigned.local.remove(setting.name);
+    (isLocal || setting.name.equals(READ_ONLY_MODE) ? assigned.local : assigned.session)
+        .put(setting.name, next);
+  }
+
+  String get(String name) {
+    return switch (name) {
+      case "in_hot_standby" -> isReplica.getAsBoolean() ? "on" : "off";
+      case "session_authorization" -> new String(Bytes.of(session.auth().user()), UTF_8);
+      case READ_ONLY_MODE ->
+          isReplica.getAsBoolean()
+              ? "on"
+              : assigned.local.getOrDefault(name, get(DEFAULT_READ_ONLY));
+      default -> {
+        Setting setting = find(name);
+        yield assigned.local.getOrDefault(
+            setting.name, assigned.session.getOrDefault(setting.name, setting.initial));
+      }
+    };
+  }
+
+  /** Returns all values, by names in any case. */
+  NavigableMap<String, String> all() {
+    NavigableMap<String, String> all = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+    ALL.forEach(setting -> all.put(setting.name, get(setting.name)));
+    REPORTED.forEach(name -> all.put(name, get(name)));
+    return all;
+  }
+
+  String database() {
+    return database;
+  }
+
+  /** Returns the client's ID, as far as the protocol has bits for it. */
+  int processId() {
+    return (int) session.id() & Integer.MAX_VALUE;
+  }
+
+  long timeoutMillis() {
+    MatchResult duration =
+        DURATION.matcher(Bytes.lower(get("statement_timeout"))).results().findFirst().orElseThrow();
+    int unit =
+        switch (duration.group(2)) {
+          case "s" -> 1000;
+          case "min" -> 60_000;
+          case "h" -> 3_600_000;
+          default -> 1;
+        };
+    long millis = Long.parseLong(duration.group(1)) * unit;
+    return millis == 0 ? Integer.MAX_VALUE : millis;
+  }
+
+  Assigned save() {
+    return assigned;
+  }
+
+  void restore(Assigned saved) {
+    assigned = saved;
+  }
+
+  void endTransaction() {
+    assigned = new Assigned(assigned.session, Map.of());
+  }
+
+  void resetAll() {
+    assigned = new Assigned(atStartup, assigned.local);
+  }
+
+  /** Writes a ParameterStatus for each reported setting that has changed. */
+  void report(MessageChannel channel) {
+    for (String name : REPORTED) {
+      String value = get(name);
+      if (!value.equals(reported.put(name, value))) {
+        channel.begin('S').string(name).string(value).end();
+        session.labels().setName(get("application_name").replaceAll("[^!-~]", "_"));
+      }
+    }
+  }
+}

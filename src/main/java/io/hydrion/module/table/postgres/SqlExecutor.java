@@ -1,0 +1,320 @@
+package io.hydrion.module.table.postgres;
+
+import io.hydrion.module.table.catalog.CatalogCall;
+import io.hydrion.module.table.catalog.CatalogType;
+import static io.hydrion.module.table.postgres.PostgresException.CANCELLED;
+import static io.hydrion.module.table.postgres.PostgresException.UNKNOWN_CURSOR;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.execution.session.ClusterState;
+import io.hydrion.memory.OwnedBytes;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespReader;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.server.BlockingConnection;
+import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Turns statements into commands of the client's session. Errors are {@link PostgresException}s.
+ */
+final class SqlExecutor {
+  /** The server also limits the bytes of a page, and that limit is the one that matters. */
+  private static final int PAGE_ROWS = Integer.MAX_VALUE;
+
+  private final PostgresPort port;
+  private final BlockingConnection client;
+  private final SessionSettings settings;
+  private volatile boolean isCancelled;
+
+  SqlExecutor(PostgresPort port, BlockingConnection client, SessionSettings settings) {
+    this.port = port;
+    this.client = client;
+    this.settings = settings;
+  }
+
+  // ---- cancellation
+
+  /** Any thread may call this. */
+  void setCancelled(boolean value) {
+    isCancelled = value;
+  }
+
+  void checkCancelled() {
+    if (isCancelled) {
+      throw new PostgresException(CANCELLED, "canceling statement due to user request");
+    }
+  }
+
+  /** A change on another node is left to finish, since its outcome would otherwise be unknown. */
+  private void cancelIfAsked(boolean isChange) {
+    if (!isCancelled) {
+      return;
+    }
+    port.context.queries().inBackground().stream()
+        .filter(query -> query.clientId() == client.session().id())
+        .forEach(query -> query.budget().cancel());
+    ClusterState.Forwarding forwarding = client.session().cluster().forwarding();
+    if (forwarding != null && !isChange) {
+      forwarding.abandon();
+    }
+  }
+
+  // ---- commands
+
+  /** Runs a command that changes no data. Its arguments are byte arrays, strings or numbers. */
+  @Nullable Object call(List<?> arguments) {
+    return call(encode(arguments), false);
+  }
+
+  /** Runs a command, and returns its reply, in which strings are {@link ByteBuffer}s. */
+  @Nullable Object call(RespWriter request, boolean isChange) {
+    OwnedBytes bytes = client.call(request, () -> cancelIfAsked(isChange));
+    Object reply = new RespReader(bytes.array(), bytes.length()).withViews().next();
+    if (reply instanceof RespReader.ReplyError error) {
+      if (!isChange) {
+        checkCancelled();
+      }
+      throw PostgresException.ofReply(error.message());
+    }
+    return reply;
+  }
+
+  private static RespWriter encode(List<?> arguments) {
+    RespWriter request = new RespWriter();
+    request.array(arguments.size());
+    arguments.forEach(
+        each -> request.bulk(each instanceof byte[] raw ? raw : Bytes.utf8(each.toString())));
+    return request;
+  }
+
+  private List<String> keys(PreparedSql statement) {
+    return port.resolver.keys(client.session().database(), statement.text);
+  }
+
+  private @Nullable Object sql(
+      PreparedSql statement, List<String> keys, List<BoundValue> values, Object... options) {
+    boolean isChange = statement.kind == PreparedSql.Kind.CHANGE;
+    List<Object> command =
+        new ArrayList<>(List.of(isChange ? "TABLE.SQL" : "TABLE.SQL_RO", keys.size()));
+    command.addAll(keys);
+    command.add(statement.text);
+    if (statement.usedParameters > 0) {
+      addParameters(values.subList(0, statement.usedParameters), command);
+    }
+    Collections.addAll(command, options);
+    Collections.addAll(command, "TIMEOUT", settings.timeoutMillis());
+    try {
+      return call(encode(command), isChange);
+    } catch (PostgresException e) {
+      if (!Errors.NO_SUCH_KEY.equals("ERR " + e.getMessage())) {
+        throw e;
+      }
+      throw new PostgresException(
+          e.state(), "relation \"" + String.join("\" or \"", keys) + "\" does not exist");
+    }
+  }
+
+  private static void addParameters(List<BoundValue> values, List<Object> command) {
+    Collections.addAll(command, "PARAMS", values.size());
+    values.forEach(value -> command.add(value.argument()));
+    command.add("TYPES");
+    values.forEach(value -> command.add(value.kind()));
+    List<Integer> nulls =
+        IntStream.rangeClosed(1, values.size())
+            .filter(n -> values.get(n - 1).bytes() == null)
+            .boxed()
+            .toList();
+    if (!nulls.isEmpty()) {
+      Collections.addAll(command, "NULLS", nulls.size());
+      command.addAll(nulls);
+    }
+  }
+
+  // ---- statements
+
+  /** Infers the types of a statement's parameters, and returns its columns, without running it. */
+  List<ResultColumn> describe(PreparedSql statement) {
+    if (statement.kind == PreparedSql.Kind.CATALOG) {
+      List<?> reply = catalog(statement, null);
+      inferTypes(statement, list(reply.get(3)));
+      return columns(reply);
+    }
+    List<BoundValue> nulls =
+        Arrays.stream(statement.parameterTypes)
+            .mapToObj(oid -> new BoundValue(oid, false, null))
+            .toList();
+    List<?> reply = list(sql(statement, keys(statement), nulls, "DESCRIBE"));
+    inferTypes(statement, list(reply.get(2)));
+    return columns(reply);
+  }
+
+  private static void inferTypes(PreparedSql statement, List<?> types) {
+    for (int i = 0; i < Math.min(types.size(), statement.usedParameters); i++) {
+      statement.inferType(i, column("", types.get(i)).oid());
+    }
+  }
+
+  /** Runs a change, and returns a number of rows, OK, or null if there was nothing to do. */
+  @Nullable Object change(PreparedSql statement, List<BoundValue> values) {
+    return sql(statement, keys(statement), values);
+  }
+
+  /** Runs a query. The caller must close the result. */
+  RowStream query(PreparedSql statement, List<BoundValue> values, String formats) {
+    if (statement.kind == PreparedSql.Kind.CATALOG) {
+      return queryCatalog(statement, values, formats);
+    }
+    List<String> keys = keys(statement);
+    List<?> reply =
+        list(
+            sql(
+                statement,
+                keys,
+                values,
+                "FORMAT",
+                "POSTGRES",
+                formats,
+                "WITHCURSOR",
+                "COUNT",
+                PAGE_ROWS));
+    CursorPages cursor = new CursorPages(keys.isEmpty() ? null : keys.getFirst());
+    return new RowStream(
+        client, columns(list(reply.getFirst())), formats, cursor.take(reply), cursor);
+  }
+
+  /** Reads the pages of a cursor on the node that has run the query. */
+  private final class CursorPages implements RowStream.Pages {
+    private final @Nullable String key;
+    private long id;
+    private boolean hasFailed;
+
+    CursorPages(@Nullable String key) {
+      this.key = key;
+    }
+
+    ByteBuffer take(List<?> reply) {
+      id = (Long) reply.get(1);
+      return (ByteBuffer) list(reply.getFirst()).get(2);
+    }
+
+    @Override
+    public @Nullable ByteBuffer next() {
+      if (id == 0) {
+        return null;
+      } else if (hasFailed) {
+        throw lost();
+      }
+      hasFailed = true;
+      checkCancelled();
+      try {
+        Object reply =
+            call(
+                key == null
+                    ? List.of("TABLE.CURSOR", "FETCH", id, "COUNT", PAGE_ROWS)
+                    : List.of("TABLE.CURSOR", "READ", key, id, "COUNT", PAGE_ROWS));
+        hasFailed = false;
+        return take(list(reply));
+      } catch (PostgresException e) {
+        throw e.getMessage().startsWith("there is no cursor") ? lost() : e;
+      }
+    }
+
+    private static PostgresException lost() {
+      return new PostgresException(
+          UNKNOWN_CURSOR,
+          "the rest of the result is gone, after an error, a failover or a long pause in reading:"
+              + " run the query again");
+    }
+
+    @Override
+    public void close() {
+      try {
+        if (id != 0) {
+          call(
+              key == null
+                  ? List.of("TABLE.CURSOR", "CLOSE", id)
+                  : List.of("TABLE.CURSOR", "DEL", key, id));
+        }
+      } catch (PostgresException e) {
+        // The cursor is gone already, or will time out.
+      }
+      hasFailed = true;
+    }
+  }
+
+  // ---- the system catalog
+
+  private List<?> catalog(PreparedSql statement, @Nullable List<@Nullable String> values) {
+    Map<String, String> known = settings.all();
+    known.put("database", settings.database());
+    known.put("pid", Integer.toString(settings.processId()));
+    List<Integer> types = Arrays.stream(statement.parameterTypes).boxed().toList();
+    return list(call(new CatalogCall(statement.text, types, values, known, settings.timeoutMillis()).command()));
+  }
+
+  private RowStream queryCatalog(PreparedSql statement, List<BoundValue> values, String formats) {
+    List<@Nullable String> texts = new ArrayList<>();
+    for (BoundValue value : values) {
+      byte[] bytes = value.bytes();
+      texts.add(
+          bytes == null
+              ? null
+              : value.isBinary()
+                  ? CatalogType.fromBinary(value.oid(), bytes)
+                  : FrontendMessage.utf8(bytes));
+    }
+    List<?> reply = catalog(statement, texts);
+    List<ResultColumn> columns = columns(reply);
+    List<List<byte @Nullable []>> rows = new ArrayList<>();
+    for (Object row : list(reply.get(2))) {
+      List<byte @Nullable []> encoded = new ArrayList<>();
+      for (Object value : list(row)) {
+        int i = encoded.size();
+        boolean isBinary = FrontendMessage.isBinary(formats, i, columns.size());
+        encoded.add(
+            value == null
+                ? null
+                : isBinary
+                    ? CatalogType.toBinary(columns.get(i).oid(), text(value))
+                    : Bytes.utf8(text(value)));
+      }
+      rows.add(encoded);
+    }
+    return RowStream.of(client, columns, formats, rows);
+  }
+
+  // ---- replies
+
+  private static List<ResultColumn> columns(List<?> reply) {
+    List<?> names = list(reply.get(0));
+    List<?> types = list(reply.get(1));
+    return IntStream.range(0, names.size())
+        .mapToObj(i -> column(text(names.get(i)), types.get(i)))
+        .toList();
+  }
+
+  /** The catalog gives a type as an object identifier, and TABLE.SQL gives its name. */
+  private static ResultColumn column(String name, Object type) {
+    return type instanceof Long oid
+        ? new ResultColumn(name, oid.intValue(), -1)
+        : ResultColumn.of(name, Type.parse(text(type)));
+  }
+
+  private static List<?> list(@Nullable Object reply) {
+    return (List<?>) requireNonNull(reply);
+  }
+
+  private static String text(Object reply) {
+    return UTF_8.decode((ByteBuffer) reply).toString();
+  }
+}

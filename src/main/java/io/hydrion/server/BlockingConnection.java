@@ -1,0 +1,289 @@
+package io.hydrion.server;
+
+import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
+import static io.hydrion.config.Directives.TLS_PORT;
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.Worker;
+import io.hydrion.execution.session.NoOutput;
+import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.SessionAddresses;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.memory.OwnedBytes;
+import io.hydrion.memory.WorkMemory;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.security.acl.User;
+import io.hydrion.security.audit.LogTags;
+import io.hydrion.security.tls.Tls;
+import io.hydrion.security.tls.TlsPeer;
+import io.netty.channel.Channel;
+import java.io.UncheckedIOException;
+import java.util.List;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A client of a {@link ModulePort}: a socket, and an ordinary session in which the module runs
+ * commands for it. The limits on connections, logins and client memory apply as on the other ports.
+ *
+ * <p>It belongs to the client's virtual thread. Methods that wait throw {@link
+ * UncheckedIOException} when the connection has ended.
+ */
+public final class BlockingConnection {
+  private static final Logger LOG = LoggerFactory.getLogger(BlockingConnection.class);
+
+  /** The estimated memory of the thread's stack and of the module's state. */
+  private static final int CONNECTION_BYTES = 8 * 1024;
+
+  /** The estimated memory of TLS, including a partly received record. */
+  private static final int TLS_BYTES = 48 * 1024;
+
+  /** How long a client has to take its last error before the connection closes. */
+  private static final long LINGER_MILLIS = 2000;
+
+  /** How often a thread that waits for a command checks whether its reply is still wanted. */
+  private static final long POLL_MILLIS = 50;
+
+  private static final int REPLY_BYTES_MAX = 1 << 30;
+
+  private final Backend backend;
+  private final ServerContext context;
+  private final Channel channel;
+  private final BlockingSocket socket;
+  private final Session session;
+  private final @Nullable String refusal;
+  private final AtomicLong reservedBytes = new AtomicLong(CONNECTION_BYTES);
+
+  /** Null if the client has been refused. */
+  private @Nullable LocalConnection commands;
+
+  private @Nullable TlsPeer peer;
+
+  private BlockingConnection(Backend backend, Worker worker, Channel channel) {
+    this.backend = backend;
+    this.channel = channel;
+    context = backend.context();
+    socket = new BlockingSocket(channel, this::reportMemory);
+    SessionAddresses from = SessionAddresses.of(channel);
+    Output output = new Output();
+    Runnable begin =
+        () ->
+            commands =
+                new LocalConnection(
+                    backend,
+                    worker,
+                    channel.eventLoop(),
+                    from.remote(),
+                    from.local(),
+                    from.isLoopback(),
+                    output);
+    refusal = backend.admission().admit(from.remote(), from.isLoopback(), begin);
+    if (commands == null) {
+      session = new Session(0, output, from, 0);
+      closeSoon();
+    } else {
+      session = commands.session();
+      commands.limitReplies(REPLY_BYTES_MAX);
+    }
+    session.auth().logout(context.users().defaultUser());
+    context.clientMemory().logins().begin(session, refusal == null);
+  }
+
+  /**
+   * Starts serving a connection that has just been accepted. Call it on the channel's event loop.
+   */
+  public static void accept(Backend backend, Worker worker, Channel channel, ModulePort port) {
+    BlockingConnection connection = new BlockingConnection(backend, worker, channel);
+    channel.pipeline().addLast(connection.socket);
+    Thread.ofVirtual().name("hydrion-client").start(() -> connection.serve(port));
+  }
+
+  private void serve(ModulePort port) {
+    LogTags.swap(session);
+    try {
+      reportMemory();
+      port.handler().accept(this);
+      closeSoon();
+      socket.drain();
+    } catch (UncheckedIOException | RejectedExecutionException e) {
+      // The client has left or was closed, or the server has shut down.
+    } catch (RuntimeException | Error e) {
+      LOG.error("Closing a client of the {} port after an internal error", port.protocol(), e);
+    } finally {
+      end();
+    }
+  }
+
+  private void closeSoon() {
+    var timer =
+        channel.eventLoop().schedule(() -> channel.close(), LINGER_MILLIS, TimeUnit.MILLISECONDS);
+    channel
+        .eventLoop()
+        .execute(() -> channel.closeFuture().addListener(closed -> timer.cancel(false)));
+  }
+
+  private void end() {
+    context.clientMemory().forget(session);
+    try {
+      if (commands != null) {
+        commands.close();
+      }
+      channel.eventLoop().execute(channel::close);
+    } catch (RejectedExecutionException e) {
+      // The event loop has shut down, which also closed the channel.
+    }
+  }
+
+  /** Lets the server see the unsent bytes, and close the connection. */
+  private final class Output extends NoOutput implements LocalConnection.User {
+    @Override
+    public long pendingBytes() {
+      return socket.unsentBytes();
+    }
+
+    @Override
+    public boolean isBusy() {
+      return false;
+    }
+
+    @Override
+    public void close(boolean gently) {
+      closed();
+    }
+
+    @Override
+    public void closed() {
+      channel.close();
+    }
+  }
+
+  public Session session() {
+    return session;
+  }
+
+  /** Returns the error for a client that was not admitted and cannot run commands, or else null. */
+  public @Nullable String refusal() {
+    return refusal;
+  }
+
+  // ---- the socket
+
+  /** Reads exactly so many bytes that they fill an array from an offset to its end. */
+  public void read(byte[] to, int offset) {
+    socket.read(to, offset);
+    if (session.isClosing()) {
+      throw BlockingSocket.closed();
+    }
+    session.activity().setActive(context.clock().millis());
+  }
+
+  /**
+   * Waits until the client has taken the previous bytes, and starts sending these. They must not
+   * change afterwards.
+   */
+  public void write(byte[] bytes, int offset, int length) {
+    socket.write(bytes, offset, length);
+    reportMemory();
+  }
+
+  /** Whether clients must use TLS, which is so if the server has a {@code tls-port}. */
+  public boolean requiresTls() {
+    return backend.settings().get(TLS_PORT) != 0;
+  }
+
+  /** Sends a last reply in plaintext, and completes a TLS handshake. */
+  public void startTls(byte[] reply) {
+    reserve(TLS_BYTES);
+    peer =
+        socket.startTls(reply, () -> backend.tls().accept(channel, Tls.Role.RESP_SERVER, refusal));
+  }
+
+  public boolean isEncrypted() {
+    return peer != null;
+  }
+
+  // ---- memory
+
+  /**
+   * Counts bytes as this client's memory until they are released, or the connection ends.
+   *
+   * @throws NoMemoryException if work-memory cannot spare them
+   */
+  public void reserve(long bytes) {
+    if (bytes >= WorkMemory.LARGE_BYTES && bytes > context.budget().work().available()) {
+      throw NoMemoryException.forWork(bytes);
+    }
+    count(bytes);
+    if (session.isCutOff()) {
+      throw BlockingSocket.closed();
+    }
+  }
+
+  public void release(long bytes) {
+    count(-bytes);
+  }
+
+  /** Like {@link #reserve}, for memory that is allocated already. The amount may be negative. */
+  public void count(long bytes) {
+    reservedBytes.addAndGet(bytes);
+    reportMemory();
+  }
+
+  private void reportMemory() {
+    session.buffers().queryCapacity = reservedBytes.get() + socket.unreadBytes();
+    context.clientMemory().update(session);
+  }
+
+  // ---- commands
+
+  /**
+   * Logs the client in if its certificate names this user.
+   *
+   * @param name has one character for each byte
+   */
+  public boolean logInByCertificate(String name) {
+    if (peer == null || !peer.userNames().contains(name)) {
+      return false;
+    }
+    User user = context.users().loginByCertificate(List.of(name), session.address());
+    if (user == null) {
+      context.logins().failedByCertificate(session.actor(), List.of(name));
+      return false;
+    }
+    session.auth().login(user);
+    context.logins().succeeded(session.actor(), "certificate");
+    return true;
+  }
+
+  /**
+   * Runs a command in the client's session, and waits until its reply may be sent.
+   *
+   * @param request the command in RESP
+   * @param whileWaiting runs 20 times a second during the wait
+   * @return the reply in RESP2
+   */
+  public OwnedBytes call(RespWriter request, Runnable whileWaiting) {
+    session.limitBulkLength(backend.settings().get(PROTO_MAX_BULK_LEN));
+    var reply = requireNonNull(commands).call(request.bytes(), request.length());
+    while (true) {
+      try {
+        return reply.get(POLL_MILLIS, TimeUnit.MILLISECONDS);
+      } catch (TimeoutException e) {
+        if (socket.hasEndedInput()) {
+          session.closeAfterReply(); // this cancels a query
+          throw BlockingSocket.closed();
+        }
+        whileWaiting.run();
+      } catch (ExecutionException | InterruptedException e) {
+        throw BlockingSocket.closed();
+      }
+    }
+  }
+}

@@ -1,0 +1,229 @@
+package io.hydrion.module.table.postgres;
+
+import static io.hydrion.cluster.TwoNodes.AWAIT_TIMEOUT;
+import static io.hydrion.module.table.postgres.PostgresSocket.NONE;
+import static io.hydrion.module.table.postgres.PostgresSocket.ONE;
+import static io.hydrion.module.table.postgres.PostgresSocket.message;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.KeptServers;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** The messages of a client that has logged in. */
+class PostgresProtocolTest extends PostgresFixture {
+  static final String ENDLESS =
+      "SELECT count(*) FROM generate_series(1, 300000) a(x), generate_series(1, 300000) b(y) WHERE"
+          + " x + y < 0";
+
+  /** About 30 MB of rows, which is more than the buffers of a socket hold. */
+  static final String LARGE =
+      "SELECT n, '" + "x".repeat(1000) + "' AS s FROM generate_series(1, 30000) g(n)";
+
+  private PostgresSocket client;
+
+  @BeforeEach
+  void connect() throws IOException {
+    start();
+    client = PostgresSocket.open(port, "anybody");
+    check(
+        "CREATE TABLE t (n int, s text); INSERT INTO t VALUES (1, 'a'), (2, NULL), (3, '')",
+        "<CREATE TABLE> <INSERT 0 3> ZI");
+  }
+
+  @AfterEach
+  void disconnect() throws IOException {
+    client.close();
+  }
+
+  private void check(String query, String expected) throws IOException {
+    assertThat(client.query(query)).as(client.lastError).isEqualTo(expected);
+  }
+
+  @Test
+  void simpleQuery_runsStatementsUpToTheFirstError() throws IOException {
+    check(" ; -- nothing", "I ZI");
+    check("DELETE FROM t WHERE n = 1; SELECT x FROM t; DROP TABLE t", "<DELETE 1> E42703 ZI");
+    assertThat(client.lastError).contains("the earlier changes remain");
+    check("SELECT * FROM t", "T [2, null] [3, ] <SELECT 2> ZI");
+    check("SELECT * FROM missing", "E42P01 ZI");
+    check("CREATE TABLE t (n int)", "E42P07 ZI");
+    check("SELECT 'open", "E42601 ZI");
+    assertThat(client.send('Q', new byte[] {-1, 0}).answers()).isEqualTo("E22021 ZI");
+  }
+
+  @Test
+  void extendedQuery_describesLimitsRowsAndSkipsAfterAnError() throws IOException {
+    client.send('P', "q", "SELECT n FROM t WHERE s IS DISTINCT FROM $1", NONE).send('D', 'S', "q");
+    client.send('B', "p", "q", NONE, ONE, 1, 'z', NONE).send('E', "p", 2).send('E', "p", 2);
+    assertThat(client.sync()).isEqualTo("1 t[25] T 2 [1] [2] s [3] <SELECT 1> ZI");
+    assertThat(client.send('E', "p", 0).bind("", "DROP TABLE t").send('E', "", 0).sync())
+        .isEqualTo("E34000 ZI");
+    assertThat(client.send('P', "q", "", NONE).sync()).isEqualTo("E42P05 ZI");
+    assertThat(client.send('B', "", "q", NONE, NONE, NONE).sync()).isEqualTo("E08P01 ZI");
+
+    command("TABLE.ALTER", "t", "RETYPE", "n", "I64");
+    assertThat(client.send('B', "", "q", NONE, ONE, -1, NONE).send('E', "", 0).sync())
+        .isEqualTo("2 E0A000 ZI");
+    check("DEALLOCATE q; DEALLOCATE q", "<DEALLOCATE> E26000 ZI");
+  }
+
+  @Test
+  void change_runsOnlyAtItsFirstExecute() throws IOException {
+    String insert = "INSERT INTO t VALUES (4, 'b')";
+    assertThat(client.bind("", insert).send('D', 'S', "").send('D', 'P', "").sync())
+        .isEqualTo("1 2 t[] n n ZI");
+    client.bind("", insert).send('E', "", 0).send('E', "", 0).sync();
+    check("SELECT count(*) FROM t", "T [4] <SELECT 1> ZI");
+  }
+
+  @Test
+  void rollback_failsIfItWouldHaveToUndoAChange() throws IOException {
+    check("BEGIN; SELECT x FROM t", "<BEGIN> E42703 ZE");
+    check("DELETE FROM t", "E25P02 ZE");
+    check("ROLLBACK", "<ROLLBACK> ZI");
+    check("BEGIN; DELETE FROM t WHERE n = 1; ROLLBACK", "<BEGIN> <DELETE 1> E0A000 ZI");
+    check(
+        "BEGIN; SAVEPOINT a; DELETE FROM t WHERE n = 2; SAVEPOINT b; ROLLBACK TO b",
+        "<BEGIN> <SAVEPOINT> <DELETE 1> <SAVEPOINT> <ROLLBACK> ZT");
+    check("ROLLBACK TO a", "E0A000 ZE");
+    check("COMMIT", "E0A000 ZI");
+    check("BEGIN ISOLATION LEVEL SERIALIZABLE", "E0A000 ZI");
+    check("BEGIN READ ONLY; COPY t FROM STDIN", "<BEGIN> E25006 ZE");
+    check("END; DELETE FROM t", "<ROLLBACK> <DELETE 1> ZI");
+    check("SET SESSION CHARACTERISTICS AS TRANSACTION READ ONLY; DROP TABLE t", "<SET> E25006 ZI");
+  }
+
+  @Test
+  void settings_acceptOnlyWhatIsTrue() throws IOException {
+    check("SET TIME ZONE 'Europe/Rome'", "E0A000 ZI");
+    check("SET client_encoding = LATIN1", "E0A000 ZI");
+    check("SET ROLE reader", "E42704 ZI");
+    check(
+        "SET timezone TO 'Etc/UTC'; SET search_path = \"$user\", public; SHOW TimeZone",
+        "<SET> <SET> T [UTC] <SHOW> ZI");
+    client.query(
+        "SET application_name = 'my app'; BEGIN; SET application_name = b; ROLLBACK; BEGIN; SET"
+            + " LOCAL application_name = c; COMMIT");
+    assertThat(client.settings).containsEntry("application_name", "my app");
+    assertThat(command("CLIENT", "LIST")).contains("name=my_app", "lib-name=postgres");
+    check("DISCARD ALL; SHOW application_name", "<DISCARD ALL> T [] <SHOW> ZI");
+    check("SET statement_timeout = '1ms'; " + ENDLESS, "<SET> E57014 ZI");
+  }
+
+  @Test
+  void cursors_endWithTheirTransactionUnlessHeld() throws IOException {
+    client.query(
+        "BEGIN; DECLARE a CURSOR FOR SELECT n FROM t; DECLARE b CURSOR WITH HOLD FOR SELECT n FROM"
+            + " t");
+    check("FETCH 2 FROM a; FETCH b; COMMIT", "T [1] [2] <FETCH 2> T [1] <FETCH 1> <COMMIT> ZI");
+    check("FETCH ALL IN b; CLOSE b; FETCH a", "T [2] [3] <FETCH 2> <CLOSE CURSOR> E34000 ZI");
+    for (int i = 0; i <= 100; i++) {
+      client.bind("p" + i, "");
+    }
+    assertThat(client.sync()).endsWith("1 2 1 E54000 ZI");
+  }
+
+  @Test
+  void copyIn_takesDataThatAreCutAnywhere() throws IOException {
+    check("DELETE FROM t; COPY t (s) FROM STDIN CSV", "<DELETE 3> G");
+    for (byte b : Bytes.utf8("\r\n\"\"\r\n\"ü\"\"\r\n\"\r\n\"\\.\"\r\nNULL")) {
+      client.send('d', new byte[] {b});
+    }
+    assertThat(client.send('c').answers()).isEqualTo("<COPY 5> ZI");
+    check("SELECT s FROM t", "T [null] [] [ü\"\r\n] [\\.] [NULL] <SELECT 5> ZI");
+    assertThat(copy("")).isEqualTo("<COPY 0> ZI");
+  }
+
+  @Test
+  void copyIn_thatFails_addsNoRow() throws IOException {
+    for (String line : List.of("5", "5,a,b", "5,\"open", "NA,a")) {
+      assertThat(copy("4,b\n" + line)).matches("E22P0. ZI");
+      assertThat(client.lastError).contains("line 2");
+    }
+    check("COPY t FROM STDIN CSV", "G");
+    assertThat(client.send('d', Bytes.of("4,b\n")).send('f', "no").answers())
+        .isEqualTo("E57014 ZI");
+    command("CONFIG", "SET", "proto-max-bulk-len", "1mb");
+    assertThat(copy("4,b\n".repeat(200_000))).isEqualTo("E54000 ZI");
+    check("COPY t FROM '/etc/passwd'", "E0A000 ZI");
+    check("COPY (DELETE FROM t) TO STDOUT", "E0A000 ZI");
+    check("COPY t TO STDOUT CSV", "H <1,a\n> <2,\n> <3,\"\"\n> c <COPY 3> ZI");
+  }
+
+  private String copy(String data) throws IOException {
+    check("COPY t FROM STDIN CSV", "G");
+    return client.send('d', Bytes.of(data)).send('c').answers();
+  }
+
+  @Test
+  void query_endsWhenItIsCancelledOrItsClientLeaves() throws IOException {
+    client.cancel(client.secret);
+    check("SET statement_timeout = 0; COPY t FROM STDIN", "<SET> G");
+    client.cancel(client.secret + 1);
+    assertThat(client.send('d', Bytes.of("4\tb")).send('c').answers()).isEqualTo("<COPY 1> ZI");
+
+    client.send('Q', ENDLESS);
+    awaitQuery(server, true);
+    client.cancel(client.secret);
+    assertThat(client.answers()).isEqualTo("E57014 ZI");
+    client.send('Q', ENDLESS);
+    awaitQuery(server, true);
+    client.close();
+    awaitQuery(server, false);
+  }
+
+  static void awaitQuery(Hydrion node, boolean isRunning) {
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(
+            () -> KeptServers.run(node.client(), "TABLE.QUERIES").contains("SELECT") == isRunning);
+  }
+
+  @Test
+  @Integration
+  void clientThatDoesNotRead_holdsOnlyAFewPages() throws IOException {
+    var context = TestServers.backend(server).context();
+    client.send('Q', LARGE);
+    try (PostgresSocket leaving = PostgresSocket.open(port, "default")) {
+      assertThat(leaving.send('Q', LARGE).next()).isEqualTo("T");
+      assertThat(client.next()).isEqualTo("T");
+      for (int n = 1; n <= 30_000; n++) {
+        assertThat(client.next()).startsWith("[" + n + ", x");
+        assertThat(context.clientMemory().total()).isLessThan(6 << 20);
+      }
+      assertThat(client.answers()).isEqualTo("<SELECT 30000> ZI");
+      assertThat(context.budget().work().reservedBytes(MemoryBudget.Part.QUERIES)).isPositive();
+    }
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> context.budget().work().reservedBytes(MemoryBudget.Part.QUERIES) == 0);
+  }
+
+  @Test
+  void preparedStatements_countAsClientMemory() throws IOException {
+    command("CONFIG", "SET", "maxmemory-clients", "1mb");
+    String text = "SELECT '" + "x".repeat(20_000) + "'";
+    for (int i = 0; i < 50; i++) {
+      assertThat(client.bind("", text).sync()).isEqualTo("1 2 ZI");
+    }
+    for (int i = 0;
+        client
+            .write(Bytes.concat(message('P', "s" + i, text, NONE), message('S')))
+            .answers()
+            .equals("1 ZI");
+        i++) {
+      assertThat(i).isLessThan(30);
+    }
+    assertThat(KeptServers.info(server.client(), "evicted_clients")).isEqualTo("1");
+  }
+}
