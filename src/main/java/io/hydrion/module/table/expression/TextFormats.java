@@ -38,6 +38,9 @@ public final class TextFormats {
   /** The longest F64 with 99 digits after the point. */
   private static final int NUMBER_BYTES_MAX = 512;
 
+  /** Bounds the work for one row, since placeholders may repeat a long value. */
+  private static final int PLACEHOLDERS_MAX = 100;
+
   private TextFormats() {}
 
   /** Builds {@code FORMAT('{} costs {:.2f}', …)}. */
@@ -96,7 +99,9 @@ public final class TextFormats {
         text.append(found.group().charAt(0));
         continue;
       }
-      used++;
+      if (++used > PLACEHOLDERS_MAX) {
+        throw TableException.value("a format has at most %d placeholders", PLACEHOLDERS_MAX);
+      }
       int index =
           found.group("index") == null ? used : number(found, "index", 0) + (hasBraces ? 1 : 0);
       if (found.group().length() == 1 || index < 1 || index >= row.size()) {

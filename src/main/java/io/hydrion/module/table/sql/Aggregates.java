@@ -149,8 +149,7 @@ final class Aggregates {
         switch (kind) {
           case PERCENTILE_CONT, PERCENTILE_DISC ->
               second == null ? Expressions.literal(0.5) : fraction(second, input);
-          case STRING_AGG ->
-              second == null ? Expressions.literal(",") : constant(second, Type.TEXT, input);
+          case STRING_AGG -> second == null ? Expressions.literal(",") : separator(second, input);
           default -> null;
         };
     if (parameter == null && ((second != null && !kind.takesPairs()) || !order.isEmpty())) {
@@ -202,6 +201,13 @@ final class Aggregates {
           List.of(value, Expressions.cast(Expressions.literal(0), value.type())));
     }
     return function.getName().startsWith("STDDEV") ? Expressions.call(Function.SQRT, value) : value;
+  }
+
+  /** As in PostgreSQL, a NULL separator is an empty one. */
+  private static Literal separator(Expression e, Plan input) {
+    return origin(e, input) instanceof Literal constant && constant.value() == null
+        ? Expressions.literal("")
+        : constant(e, Type.TEXT, input);
   }
 
   private static Literal fraction(Expression e, Plan input) {

@@ -90,6 +90,11 @@ record Interval(@Nullable SqlNode months, @Nullable SqlNode days, @Nullable SqlN
         : right.negated();
   }
 
+  /** Parses a text such as {@code 5 minutes}. */
+  static Interval parse(String text) {
+    return parse(text, new SqlIntervalQualifier(TimeUnit.SECOND, null, NOWHERE));
+  }
+
   private static Interval parse(String text, SqlIntervalQualifier units) {
     if (text.isEmpty() || text.length() > TEXT_MAX) {
       throw unreadable(text);

@@ -190,6 +190,7 @@ final class Planner {
   /** The operators that {@link Subqueries} expands so that all operands appear twice. */
   private static final Pattern DOUBLED = Pattern.compile("<> SOME|= ALL");
 
+  private static final Pattern OTHER_STATEMENT = Pattern.compile("(?i)ALTER|GRANT|REVOKE");
   private static final Pattern UNKNOWN_TABLE = Pattern.compile("Object ('.*?') not found.*");
 
   /** The conditions of validation errors, which Calcite distinguishes only by their messages. */
@@ -464,6 +465,12 @@ final class Planner {
       String text, Map<String, Scan> tables, Map<Integer, Type> declared, Runnable check)
       throws SqlParseException {
     List<Token> tokens = scan(text);
+    if (OTHER_STATEMENT.matcher(tokens.getFirst().image).matches()) {
+      throw SqlState.FEATURE_NOT_SUPPORTED.error(
+          "%s is not supported in SQL: use TABLE.ALTER for columns, and ACL SETUSER for"
+              + " permissions",
+          tokens.getFirst().image);
+    }
     // Calcite numbers placeholders by their position. This list maps those numbers to parameters.
     Placeholders placeholders = new Placeholders();
     List<Integer> indexes =

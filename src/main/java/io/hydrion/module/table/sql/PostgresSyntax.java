@@ -1,5 +1,6 @@
 package io.hydrion.module.table.sql;
 
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.util.Bytes;
 import java.util.List;
 import java.util.regex.Pattern;
@@ -30,6 +31,7 @@ final class PostgresSyntax {
       if (isPlaceholder(rest.getFirst())) {
         rest.getFirst().kind = SqlBabelParserImpl.HOOK;
       }
+      timeZone(rest.subList(1, rest.size()));
       switch (Bytes.upper(rest.getFirst().image)) {
         case "TIMESTAMP", "TIMESTAMPTZ" -> timestamp(rest);
         case "LIMIT", "OFFSET" -> count(rest.subList(1, rest.size()));
@@ -43,6 +45,16 @@ final class PostgresSyntax {
           }
         }
         default -> {}
+      }
+    }
+  }
+
+  /** Removes a conversion to UTC, which all times are in, and refuses any other. */
+  private static void timeZone(List<Token> tokens) {
+    while (tokens.getFirst().kind == SqlBabelParserImpl.AT
+        && remove(tokens, "AT", "TIME", "ZONE")) {
+      if (!remove(tokens, "'UTC'")) {
+        throw SqlState.FEATURE_NOT_SUPPORTED.error("the only time zone is 'UTC'");
       }
     }
   }

@@ -239,7 +239,10 @@ final class Rewrites {
   }
 
   private static Interval interval(SqlNode argument, String function) {
-    Interval interval = Interval.of(argument);
+    Interval interval =
+        argument instanceof SqlCharStringLiteral text
+            ? Interval.parse(text.getValueAs(String.class))
+            : Interval.of(argument);
     if (interval == null) {
       throw TableException.invalid("%s needs an interval, such as INTERVAL 1 DAY", function);
     }

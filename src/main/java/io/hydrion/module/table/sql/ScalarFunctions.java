@@ -100,7 +100,12 @@ final class ScalarFunctions {
     standard("CHAR_LENGTH", call(Function.LENGTH));
     standard("CHARACTER_LENGTH", call(Function.LENGTH));
     standard("POSITION", a -> Expressions.call(Function.STRPOS, a.reversed()));
-    add(SqlLibraryOperators.LENGTH, call(Function.LENGTH));
+    add(
+        SqlBasicFunction.create("LENGTH", ReturnTypes.INTEGER_NULLABLE, OperandTypes.STRING),
+        call(Function.LENGTH));
+    add(
+        SqlBasicFunction.create("OCTET_LENGTH", ReturnTypes.INTEGER_NULLABLE, OperandTypes.STRING),
+        ScalarFunctions::bytes);
     add(SqlLibraryOperators.CONCAT_FUNCTION_WITH_NULL, call(Function.CONCAT));
     add(SqlLibraryOperators.STARTS_WITH, call(Function.STARTS_WITH));
     add(SqlLibraryOperators.ENDS_WITH, call(Function.ENDS_WITH));
@@ -130,7 +135,12 @@ final class ScalarFunctions {
   }
 
   private static void addTimes() {
-    add(Operators.DATE_TRUNC, a -> TimeFunctions.truncate(unit(a), a.get(1)));
+    add(
+        Operators.DATE_TRUNC,
+        a ->
+            a.getFirst().equals(new Literal(Type.TEXT, null))
+                ? new Literal(Type.TIMESTAMP, null)
+                : TimeFunctions.truncate(unit(a), a.get(1)));
     add(Operators.DATE_PART, a -> TimeFunctions.extract(unit(a), a.get(1)));
     add(Operators.TIMESTAMPADD, a -> TimeFunctions.add(unit(a), a.get(1), a.get(2)));
     add(Operators.EPOCH_OF_MINUS, a -> TimeFunctions.epochOfMinus(a.get(0), a.get(1)));

@@ -19,7 +19,9 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import org.apache.calcite.avatica.util.ByteString;
 import org.apache.calcite.avatica.util.TimeUnitRange;
@@ -53,10 +55,19 @@ final class Scalars {
    */
   private static final int DEPTH_MAX = 250;
 
+  /**
+   * The limit on the memory for the elements of arrays, and for the copies of repeated parameters.
+   */
+  private static final int EXPANDED_BYTES_MAX = 8 << 20;
+
+  private static final long ELEMENT_BYTES = 64;
+
   private final RexBuilder builder;
   private final Parameters parameters;
   private final List<Integer> indexes;
   private final Literal now;
+  private final Map<Integer, Integer> uses = new HashMap<>();
+  private long expandedBytes;
   private int depth;
 
   /**
@@ -142,7 +153,21 @@ final class Scalars {
   }
 
   private Literal parameter(RexDynamicParam placeholder, Type context) {
-    return parameters.operand(indexes.get(placeholder.getIndex()), context);
+    int index = indexes.get(placeholder.getIndex());
+    Literal value = parameters.operand(index, context);
+    // Two uses are free, because COALESCE and others repeat an operand.
+    if (value.value() instanceof byte[] text && uses.merge(index, 1, Integer::sum) > 2) {
+      expand(text.length);
+    }
+    return value;
+  }
+
+  private void expand(long bytes) {
+    expandedBytes += bytes;
+    if (expandedBytes > EXPANDED_BYTES_MAX) {
+      throw TableException.invalid(
+          "the arrays and repeated parameters of the statement are too large");
+    }
   }
 
   /**
@@ -232,7 +257,9 @@ final class Scalars {
     String name = Bytes.upper(call.getOperator().getName());
     ScalarFunctions.Translation function = ScalarFunctions.find(name);
     if (function != null) {
-      return function.of(a);
+      Expression result = function.of(a);
+      expand(result instanceof Expression.In array ? ELEMENT_BYTES * array.list().size() : 0);
+      return result;
     }
     return switch (name) {
       case "$CAST" -> implicitCast(a.getFirst(), SqlTypes.of(call.getType()));

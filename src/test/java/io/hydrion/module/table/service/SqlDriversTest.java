@@ -97,6 +97,11 @@ class SqlDriversTest extends StoreServers {
         DELETE FROM t WHERE i = ANY(ARRAY[5, 6]) OR i = ANY($1) @ PARAMS 1 {7} => 0
         SELECT 1 = ANY('{{1}}') => 22P02
         SELECT n::numeric, ROUND((1 / 3)::numeric, 5), CAST('0.12345' AS numeric) + 1, $1::NUMERIC, n::decimal, n = '1.23456'::numeric, TRY_CAST('x' AS numeric) FROM t @ PARAMS 1 0.00001 => [[1.23456, 0.33333, 1.12345, 0.00001, 1.235, 1, null]]
+        SELECT length('\\xff00'::bytea), octet_length('ab'), '\\xff'::bytea <> 'a' => [[2, 2, 1]]
+        SELECT time_bucket('7200.000s', t.at AT TIME ZONE 'utc') FROM t => [[2026-01-02 00:00:00]]
+        SELECT now() AT TIME ZONE 'Asia/Tokyo' => 0A000
+        ALTER TABLE t ADD x INT => 0A000
+        SELECT printf(repeat('%1$.0s', 101), 'a') => 22000
         SELECT format('%s', 1) => 22000
         """);
   }
@@ -110,6 +115,7 @@ class SqlDriversTest extends StoreServers {
         SELECT i, i, 1, s AS i FROM t @ DESCRIBE => [[i, i0, 1, i1], [I32, I32, I64, TEXT], []]
         INSERT INTO t (b, i) VALUES ($2, 1 + $1) @ PARAMS 2 - - NULLS 2 1 2 DESCRIBE => [[], [], [I32, BYTES]]
         UPDATE t SET at = $1 WHERE ok = $2 @ PARAMS 2 - - NULLS 2 1 2 DESCRIBE => [[], [], [TIMESTAMP, BOOL]]
+        SELECT date_trunc($1, d) x, string_agg(s, $2) y, quantile_cont(f, $3) z FROM t GROUP BY 1 @ PARAMS 3 - - - NULLS 3 1 2 3 DESCRIBE => [[x, y, z], [TIMESTAMP, TEXT, F64], [TEXT, TEXT, F64]]
         DELETE FROM t @ DESCRIBE => [[], [], []]
         DROP TABLE t @ DESCRIBE => [[], [], []]
         SELECT COUNT(*) FROM t => [[1]]
@@ -173,5 +179,12 @@ class SqlDriversTest extends StoreServers {
         .contains("22P02");
     assertThat(run("INSERT INTO t (i, d) VALUES " + rows, "")).isEqualTo(20_000L);
     check("SELECT SUM(i) FROM t => [[199990005]]");
+  }
+
+  @Test
+  void repeatedParameters_areBounded() {
+    String array = "PARAMS 1 {" + "1,".repeat(60_000) + "1}";
+    assertThat(run("SELECT 1" + ", $1".repeat(100), array)).asString().endsWith("too large");
+    assertThat(run("SELECT 1" + ", 1 = ANY($1)".repeat(3), array)).asString().endsWith("too large");
   }
 }

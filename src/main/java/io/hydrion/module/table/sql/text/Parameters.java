@@ -140,8 +140,14 @@ public final class Parameters {
   private Literal parse(int index, Type type) {
     byte[] value = values.get(index);
     if (value == null) {
-      // ROUND, NTILE and series refuse NULL, so a description is planned with a sample value.
-      return new Literal(type, describes && type.storage() == Type.Storage.LONG ? 1L : null);
+      // ROUND, percentiles and series refuse NULL, so a description is planned with a sample value.
+      Object sample =
+          switch (type.storage()) {
+            case LONG -> 1L;
+            case DOUBLE -> 1.0;
+            case BYTES -> null;
+          };
+      return new Literal(type, describes ? sample : null);
     }
     return declared.get(index) == Type.Kind.BYTES
         ? new Literal(type, value)

@@ -5,6 +5,7 @@ import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Utf8;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.util.Bytes;
@@ -98,6 +99,9 @@ public final class SourceText {
     if (type.equals(Type.BYTES)) {
       String hex = text.length > 0 && text[0] == '\\' ? Bytes.string(text) : "";
       return new Literal(type, isHex(hex) ? HexFormat.of().parseHex(hex, 2, hex.length()) : text);
+    }
+    if (type.equals(Type.TEXT) && Utf8.isValid(text, 0, text.length)) {
+      return new Literal(type, text);
     }
     int length = text.length;
     if (type.equals(Type.DATE)

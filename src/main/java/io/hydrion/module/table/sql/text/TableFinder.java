@@ -60,7 +60,8 @@ final class TableFinder {
       } else {
         step(in.next());
       }
-      if (outer.size() > COUNT_MAX || tables.size() + scope.defined.size() > COUNT_MAX) {
+      if (outer.size() > COUNT_MAX
+          || tables.size() + queries.size() + scope.defined.size() > COUNT_MAX) {
         throw TableException.invalid("the statement is too complex");
       }
     }
