@@ -116,6 +116,7 @@ class SqlDriversTest extends StoreServers {
         INSERT INTO t (b, i) VALUES ($2, 1 + $1) @ PARAMS 2 - - NULLS 2 1 2 DESCRIBE => [[], [], [I32, BYTES]]
         UPDATE t SET at = $1 WHERE ok = $2 @ PARAMS 2 - - NULLS 2 1 2 DESCRIBE => [[], [], [TIMESTAMP, BOOL]]
         SELECT date_trunc($1, d) x, string_agg(s, $2) y, quantile_cont(f, $3) z FROM t GROUP BY 1 @ PARAMS 3 - - - NULLS 3 1 2 3 DESCRIBE => [[x, y, z], [TIMESTAMP, TEXT, F64], [TEXT, TEXT, F64]]
+        SELECT $1::numeric(2,2) x, $2::date y @ PARAMS 2 - - TYPES DECIMAL TEXT NULLS 2 1 2 DESCRIBE => [[x, y], [DECIMAL(2,2), DATE], [DECIMAL(18,0), TEXT]]
         DELETE FROM t @ DESCRIBE => [[], [], []]
         DROP TABLE t @ DESCRIBE => [[], [], []]
         SELECT COUNT(*) FROM t => [[1]]

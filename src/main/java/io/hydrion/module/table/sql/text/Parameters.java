@@ -89,6 +89,9 @@ public final class Parameters {
   /** Returns a parameter as the value of a column or a cast. */
   Literal assigned(int index, Type target) {
     Type type = use(index, target);
+    if (values.get(index) == null) {
+      return new Literal(target, null);
+    }
     return type.kind() == target.kind()
         ? parse(index, target)
         : (Literal) Expressions.cast(operand(index, target), target);
@@ -143,8 +146,8 @@ public final class Parameters {
       // ROUND, percentiles and series refuse NULL, so a description is planned with a sample value.
       Object sample =
           switch (type.storage()) {
-            case LONG -> 1L;
-            case DOUBLE -> 1.0;
+            case LONG -> type.isInteger() ? 1L : 0L;
+            case DOUBLE -> 0.0;
             case BYTES -> null;
           };
       return new Literal(type, describes ? sample : null);
