@@ -39,7 +39,7 @@ def csv(rows):
 
 
 def client(programs, port, program, *args, text="", output=subprocess.DEVNULL):
-    line = [f"{programs}/{program}", "-h", "127.0.0.1", "-p", str(port), "-U", "postgres", *args]
+    line = [f"{programs}/{program}", "-h", "127.0.0.1", "-p", str(port), "-U", "postgres", *args, "postgres"]
     return subprocess.run(line, input=text, text=True, check=True, stdout=output).stdout
 
 

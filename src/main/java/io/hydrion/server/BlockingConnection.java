@@ -236,6 +236,36 @@ public final class BlockingConnection {
     reportMemory();
   }
 
+  /** Begins a step whose reservations end together. */
+  public Scope newScope() {
+    return new Scope();
+  }
+
+  /** The memory of one step, such as a statement. */
+  public final class Scope implements AutoCloseable {
+    private long bytes;
+
+    private Scope() {}
+
+    /**
+     * Reserves more bytes, like {@link BlockingConnection#reserve}, or releases them if the amount
+     * is negative.
+     */
+    public void add(long more) {
+      reserve(more);
+      bytes += more;
+    }
+
+    public long bytes() {
+      return bytes;
+    }
+
+    @Override
+    public void close() {
+      release(bytes);
+    }
+  }
+
   private void reportMemory() {
     session.buffers().queryCapacity = reservedBytes.get() + socket.unreadBytes();
     context.clientMemory().update(session);

@@ -47,6 +47,14 @@ final class CopyDecoder {
     return (long) csv.length() + field.length();
   }
 
+  /**
+   * Returns the memory that it takes to finish: the CSV's buffer doubles and is copied into the
+   * command, and a field is copied several times more.
+   */
+  long memory() {
+    return 3L * csv.length() + 10L * field.length();
+  }
+
   void add(byte[] data) {
     for (int i = 0; i < data.length && !hasEnded; i++) {
       char c = (char) (data[i] & 0xff);
@@ -126,9 +134,14 @@ final class CopyDecoder {
                 .matcher(text)
                 .replaceAll(
                     escape -> Matcher.quoteReplacement(Character.toString(unescape(escape))));
-    return columns.get(column).oid() == PostgresType.BYTEA.oid()
-        ? Bytes.string(BoundValue.parseBytea(Bytes.of(value)))
-        : value;
+    ResultColumn target = columns.get(column);
+    if (target.oid() == PostgresType.BYTEA.oid()) {
+      return Bytes.string(BoundValue.parseBytea(Bytes.of(value)));
+    } else if (target.oid() != PostgresType.TEXT.oid() && value.isBlank()) {
+      // TABLE.LOAD would take it for NULL.
+      throw invalid("an empty text is not a valid value for column \"" + target.name() + "\"");
+    }
+    return value;
   }
 
   private static int unescape(MatchResult escape) {

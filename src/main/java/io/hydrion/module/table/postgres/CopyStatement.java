@@ -10,6 +10,7 @@ import io.hydrion.memory.Heap;
 import io.hydrion.module.table.sql.text.SqlLexer;
 import io.hydrion.module.table.sql.text.TableName;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.server.BlockingConnection;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -21,8 +22,6 @@ import org.jspecify.annotations.Nullable;
  * for one TABLE.LOAD and so adds all or none.
  */
 final class CopyStatement {
-  /** The memory for each byte of incoming rows: a buffer that doubles, and the command. */
-  private static final int COPIES = 3;
 
   private static final Pattern LINE = Pattern.compile("^line (\\d+)");
 
@@ -30,7 +29,7 @@ final class CopyStatement {
   private final MessageChannel channel;
   private final String text;
   private final SqlLexer in;
-  private long reservedBytes;
+  private final BlockingConnection.Scope memory;
 
   /**
    * @param in has read the word COPY of the text
@@ -40,11 +39,12 @@ final class CopyStatement {
     this.text = text;
     this.in = in;
     channel = session.channel;
+    memory = session.client.newScope();
   }
 
   /** Returns the number of rows. */
   long run() {
-    try {
+    try (memory) {
       if (in.isAt("(")) {
         return copyOut(new PreparedSql(parenthesized()));
       }
@@ -60,9 +60,7 @@ final class CopyStatement {
       return (Long)
           requireNonNull(
               session.transaction.change(
-                  () -> copyIn(table.name(), session.executor.describe(query), format)));
-    } finally {
-      reserve(0);
+                  false, () -> copyIn(table.name(), session.executor.describe(query), format)));
     }
   }
 
@@ -78,8 +76,7 @@ final class CopyStatement {
   }
 
   private void reserve(long totalBytes) {
-    session.client.reserve(totalBytes - reservedBytes);
-    reservedBytes = totalBytes;
+    memory.add(totalBytes - memory.bytes());
   }
 
   /** Writes a CopyInResponse or CopyOutResponse, which says that all columns are text. */
@@ -151,8 +148,8 @@ final class CopyStatement {
             "one COPY takes at most "
                 + channel.bytesMax()
                 + " bytes: split the file, or use hydrion table load");
-      } else if (COPIES * decoder.length() > reservedBytes) {
-        reserve(COPIES * decoder.length() + reservedBytes / 8);
+      } else if (decoder.memory() > memory.bytes()) {
+        reserve(decoder.memory() + memory.bytes() / 8);
       }
     }
     List<String> words =

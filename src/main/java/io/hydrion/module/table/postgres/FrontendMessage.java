@@ -6,9 +6,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.memory.Heap;
 import io.hydrion.module.table.data.Utf8;
+import io.hydrion.module.table.sql.text.SqlStatements;
 import io.hydrion.server.BlockingConnection;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,12 +26,15 @@ final class FrontendMessage implements AutoCloseable {
 
   private static final int FIRST_BYTES = 1024;
 
-  private final BlockingConnection client;
+  /** The memory of a statement's string besides its characters. */
+  private static final int STATEMENT_BYTES = 64;
+
+  private final BlockingConnection.Scope memory;
   private final char type;
   private final ByteBuffer body;
 
   private FrontendMessage(BlockingConnection client, char type, long lengthMax) {
-    this.client = client;
+    memory = client.newScope();
     this.type = type;
     long length = read(client, Integer.BYTES).getInt() - (long) Integer.BYTES;
     if (length < 0 || length > lengthMax) {
@@ -41,7 +46,7 @@ final class FrontendMessage implements AutoCloseable {
     while (bytes.length < length) {
       int filled = bytes.length;
       int grown = (int) Math.min(length, Math.max(FIRST_BYTES, 2L * filled));
-      client.reserve((long) COPIES * (grown - filled));
+      memory.add((long) COPIES * (grown - filled));
       bytes = Heap.copy(bytes, 0, grown);
       client.read(bytes, filled);
     }
@@ -101,6 +106,13 @@ final class FrontendMessage implements AutoCloseable {
 
   String string() {
     return utf8(terminated());
+  }
+
+  /** Reads a string, and splits it into statements. An empty one stands for none. */
+  List<String> statements() {
+    List<String> statements = SqlStatements.split(string());
+    memory.add((long) STATEMENT_BYTES * statements.size());
+    return statements.isEmpty() ? List.of("") : statements;
   }
 
   static String utf8(byte[] bytes) {
@@ -164,6 +176,6 @@ final class FrontendMessage implements AutoCloseable {
   /** Stops counting the message as the client's memory. */
   @Override
   public void close() {
-    client.release((long) COPIES * body.capacity());
+    memory.close();
   }
 }

@@ -59,7 +59,10 @@ final class PostgresSession implements AutoCloseable {
         switch (statement.kind) {
           case SESSION -> new SessionStatement(this, portal).run();
           case CHANGE ->
-              statement.tag(transaction.change(() -> executor.change(statement, portal.values)));
+              statement.tag(
+                  transaction.change(
+                      statement.verb.equals("CREATE"),
+                      () -> executor.change(statement, portal.values)));
           case QUERY, CATALOG -> {
             portal.rows = executor.query(statement, portal.values, portal.formats);
             yield "SELECT";

@@ -5,7 +5,6 @@ import static io.hydrion.module.table.postgres.PostgresException.SYNTAX_ERROR;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.module.table.data.PostgresType;
-import io.hydrion.module.table.sql.text.SqlStatements;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -94,8 +93,9 @@ final class QueryProtocol {
   }
 
   private void query(FrontendMessage message) {
-    for (String text : statements(message.string())) {
-      message.end();
+    List<String> statements = message.statements();
+    message.end();
+    for (String text : statements) {
       Portal portal = new Portal(new PreparedSql(text), List.of(), "t");
       session.addPortal("", portal);
       if (portal.statement.returnsRows()) {
@@ -106,17 +106,12 @@ final class QueryProtocol {
     session.closePortal("");
   }
 
-  private static List<String> statements(String text) {
-    List<String> statements = SqlStatements.split(text);
-    return statements.isEmpty() ? List.of("") : statements;
-  }
-
   private void parse(FrontendMessage message) {
     String name = message.string();
     if (name.isEmpty()) {
       session.closeStatement(name);
     }
-    List<String> statements = statements(message.string());
+    List<String> statements = message.statements();
     int[] types =
         IntStream.generate(message::int32)
             .limit(message.int16())

@@ -20,6 +20,9 @@ final class RowStream implements AutoCloseable {
     default void close() {}
   }
 
+  /** The memory of a column's description besides its name. */
+  private static final int COLUMN_BYTES = 80;
+
   final List<ResultColumn> columns;
 
   /** The formats of the columns; see {@link FrontendMessage#formats}. */
@@ -39,6 +42,7 @@ final class RowStream implements AutoCloseable {
     this.columns = columns;
     this.formats = formats;
     this.pages = pages;
+    client.count(columnBytes());
     hold(first);
   }
 
@@ -86,6 +90,10 @@ final class RowStream implements AutoCloseable {
     return next != null;
   }
 
+  private long columnBytes() {
+    return columns.stream().mapToLong(column -> COLUMN_BYTES + 2L * column.name().length()).sum();
+  }
+
   private void hold(ByteBuffer next) {
     client.count(next.array().length - page.array().length);
     page = next;
@@ -94,6 +102,7 @@ final class RowStream implements AutoCloseable {
   @Override
   public void close() {
     hold(ByteBuffer.allocate(0));
+    client.release(columnBytes());
     pages.close();
   }
 }

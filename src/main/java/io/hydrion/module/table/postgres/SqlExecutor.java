@@ -1,7 +1,5 @@
 package io.hydrion.module.table.postgres;
 
-import io.hydrion.module.table.catalog.CatalogCall;
-import io.hydrion.module.table.catalog.CatalogType;
 import static io.hydrion.module.table.postgres.PostgresException.CANCELLED;
 import static io.hydrion.module.table.postgres.PostgresException.UNKNOWN_CURSOR;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -9,6 +7,8 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.execution.session.ClusterState;
 import io.hydrion.memory.OwnedBytes;
+import io.hydrion.module.table.catalog.CatalogCall;
+import io.hydrion.module.table.catalog.CatalogType;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespReader;
@@ -30,6 +30,9 @@ import org.jspecify.annotations.Nullable;
 final class SqlExecutor {
   /** The server also limits the bytes of a page, and that limit is the one that matters. */
   private static final int PAGE_ROWS = Integer.MAX_VALUE;
+
+  /** The most memory that a byte of TABLE.CATALOG's reply takes once it is parsed into objects. */
+  private static final int PARSED_BYTES = 16;
 
   private final PostgresPort port;
   private final BlockingConnection client;
@@ -78,7 +81,14 @@ final class SqlExecutor {
 
   /** Runs a command, and returns its reply, in which strings are {@link ByteBuffer}s. */
   @Nullable Object call(RespWriter request, boolean isChange) {
-    OwnedBytes bytes = client.call(request, () -> cancelIfAsked(isChange));
+    return parse(send(request, isChange), isChange);
+  }
+
+  private OwnedBytes send(RespWriter request, boolean isChange) {
+    return client.call(request, () -> cancelIfAsked(isChange));
+  }
+
+  private @Nullable Object parse(OwnedBytes bytes, boolean isChange) {
     Object reply = new RespReader(bytes.array(), bytes.length()).withViews().next();
     if (reply instanceof RespReader.ReplyError error) {
       if (!isChange) {
@@ -108,12 +118,13 @@ final class SqlExecutor {
         new ArrayList<>(List.of(isChange ? "TABLE.SQL" : "TABLE.SQL_RO", keys.size()));
     command.addAll(keys);
     command.add(statement.text);
-    if (statement.usedParameters > 0) {
-      addParameters(values.subList(0, statement.usedParameters), command);
-    }
-    Collections.addAll(command, options);
-    Collections.addAll(command, "TIMEOUT", settings.timeoutMillis());
-    try {
+    try (BlockingConnection.Scope memory = client.newScope()) {
+      memory.add(2 * statement.bytes());
+      if (statement.usedParameters > 0) {
+        addParameters(values.subList(0, statement.usedParameters), command, memory);
+      }
+      Collections.addAll(command, options);
+      Collections.addAll(command, "TIMEOUT", settings.timeoutMillis());
       return call(encode(command), isChange);
     } catch (PostgresException e) {
       if (!Errors.NO_SUCH_KEY.equals("ERR " + e.getMessage())) {
@@ -124,9 +135,14 @@ final class SqlExecutor {
     }
   }
 
-  private static void addParameters(List<BoundValue> values, List<Object> command) {
+  private static void addParameters(
+      List<BoundValue> values, List<Object> command, BlockingConnection.Scope memory) {
     Collections.addAll(command, "PARAMS", values.size());
-    values.forEach(value -> command.add(value.argument()));
+    for (BoundValue value : values) {
+      byte[] argument = value.argument();
+      memory.add(3L * argument.length); // with its copy in a buffer that doubles
+      command.add(argument);
+    }
     command.add("TYPES");
     values.forEach(value -> command.add(value.kind()));
     List<Integer> nulls =
@@ -259,7 +275,13 @@ final class SqlExecutor {
     known.put("database", settings.database());
     known.put("pid", Integer.toString(settings.processId()));
     List<Integer> types = Arrays.stream(statement.parameterTypes).boxed().toList();
-    return list(call(new CatalogCall(statement.text, types, values, known, settings.timeoutMillis()).command()));
+    CatalogCall call =
+        new CatalogCall(statement.text, types, values, known, settings.timeoutMillis());
+    OwnedBytes reply = send(encode(call.command()), false);
+    try (BlockingConnection.Scope memory = client.newScope()) {
+      memory.add((long) PARSED_BYTES * reply.length());
+      return list(parse(reply, false));
+    }
   }
 
   private RowStream queryCatalog(PreparedSql statement, List<BoundValue> values, String formats) {

@@ -62,15 +62,20 @@ final class TransactionBlock {
     hasFailed = isOpen();
   }
 
-  /** Runs a command that changes data, and returns its reply. */
-  @Nullable Object change(Supplier<@Nullable Object> command) {
+  /**
+   * Runs a command that changes data, and returns its reply.
+   *
+   * @param creates whether the command has an effect even if it reports no rows
+   */
+  @Nullable Object change(boolean creates, Supplier<@Nullable Object> command) {
     if (settings.get(SessionSettings.READ_ONLY_MODE).equals("on")) {
       throw new PostgresException(
           READ_ONLY, "cannot change data in a read-only transaction or on a replica");
     }
     try {
       Object reply = command.get();
-      changes += reply == null ? 0 : 1; // IF EXISTS or IF NOT EXISTS has skipped the statement
+      // The reply is null if IF EXISTS or IF NOT EXISTS has skipped the statement.
+      changes += reply == null || (!creates && reply.equals(0L)) ? 0 : 1;
       return reply;
     } catch (PostgresException e) {
       changes += e.state().equals(COMPLETION_UNKNOWN) ? 1 : 0;

@@ -11,6 +11,7 @@ import io.hydrion.execution.query.Cursors;
 import io.hydrion.execution.query.QueryRunner;
 import io.hydrion.execution.query.RunningQuery;
 import io.hydrion.execution.session.DatabaseKey;
+import io.hydrion.execution.session.Session;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.BudgetException;
 import io.hydrion.memory.NoMemoryException;
@@ -38,6 +39,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /** TABLE.*: tables of typed columns, each a {@link TableValue}. */
 public final class TableCommands {
@@ -401,7 +403,7 @@ public final class TableCommands {
             TableReplies.write(result, stages.format(), query.budget(), to);
           } else {
             read(
-                new TableCursor(owner, 0, result, stages.format(), 0),
+                new TableCursor(owner, 0, result, stages.format(), 0, null),
                 stages.cursorRows(),
                 running,
                 to);
@@ -479,10 +481,21 @@ public final class TableCommands {
    *
    * @param owner the query's first key, or an empty one if it has none
    * @param id the cursor ID, or 0 until the cursor is first registered
+   * @param reader the client with which the cursor ends, or null if any client may read on
    */
   private record TableCursor(
-      DatabaseKey owner, long id, Result result, TableReplies.Encoding format, long next)
-      implements Cursors.Cursor {}
+      DatabaseKey owner,
+      long id,
+      Result result,
+      TableReplies.Encoding format,
+      long next,
+      @Nullable Session reader)
+      implements Cursors.Cursor {
+    @Override
+    public boolean isValid() {
+      return reader == null || !reader.isClosing();
+    }
+  }
 
   /** Replies with a cursor's next rows and its ID, which is 0 if no rows remain. */
   private void read(TableCursor cursor, long rows, RunningQuery query, RespWriter out) {
@@ -499,19 +512,18 @@ public final class TableCommands {
     if (cursor.id == 0 && cursors.count(DatabaseKey.class::isInstance) >= CURSORS_MAX) {
       throw NoMemoryException.forWork(CURSORS_MAX + " cursors are open already");
     }
-    long id = cursor.id == 0 ? newCursorId(cursor) : cursor.id;
+    // The PostgreSQL port does not notice a failover, so it needs an ID that no other node has. Nor
+    // can it close a cursor once its client has been killed.
+    boolean isForPort = cursor.format.format() == TableReplies.Format.POSTGRES;
+    long id = cursor.id;
+    if (id == 0) {
+      id = isForPort ? SeededHash.newSeed() >>> 1 | 1 : lastCursorId.incrementAndGet();
+    }
+    Session reader =
+        isForPort && query.session().peer() == Session.Peer.CLIENT ? query.session() : null;
     out.integer(id);
-    TableCursor rest = new TableCursor(cursor.owner, id, cursor.result, cursor.format, end);
+    TableCursor rest = new TableCursor(cursor.owner, id, cursor.result, cursor.format, end, reader);
     cursors.put(cursor.owner, id, rest, CURSOR_IDLE_MILLIS, query);
-  }
-
-  /**
-   * The PostgreSQL port does not notice a failover, so its cursors need IDs that no other node has.
-   */
-  private long newCursorId(TableCursor cursor) {
-    return cursor.format.format() == TableReplies.Format.POSTGRES
-        ? SeededHash.newSeed() >>> 1 | 1
-        : lastCursorId.incrementAndGet();
   }
 
   private static DatabaseKey cursorOwner(Request request, boolean hasKey) {

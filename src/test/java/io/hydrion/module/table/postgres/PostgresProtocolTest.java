@@ -91,6 +91,7 @@ class PostgresProtocolTest extends PostgresFixture {
     check("BEGIN; SELECT x FROM t", "<BEGIN> E42703 ZE");
     check("DELETE FROM t", "E25P02 ZE");
     check("ROLLBACK", "<ROLLBACK> ZI");
+    check("BEGIN; DELETE FROM t WHERE n = 9; ROLLBACK", "<BEGIN> <DELETE 0> <ROLLBACK> ZI");
     check("BEGIN; DELETE FROM t WHERE n = 1; ROLLBACK", "<BEGIN> <DELETE 1> E0A000 ZI");
     check(
         "BEGIN; SAVEPOINT a; DELETE FROM t WHERE n = 2; SAVEPOINT b; ROLLBACK TO b",
@@ -146,7 +147,7 @@ class PostgresProtocolTest extends PostgresFixture {
 
   @Test
   void copyIn_thatFails_addsNoRow() throws IOException {
-    for (String line : List.of("5", "5,a,b", "5,\"open", "NA,a")) {
+    for (String line : List.of("5", "5,a,b", "5,\"open", "NA,a", "\"\",a")) {
       assertThat(copy("4,b\n" + line)).matches("E22P0. ZI");
       assertThat(client.lastError).contains("line 2");
     }
@@ -203,6 +204,7 @@ class PostgresProtocolTest extends PostgresFixture {
       }
       assertThat(client.answers()).isEqualTo("<SELECT 30000> ZI");
       assertThat(context.budget().work().reservedBytes(MemoryBudget.Part.QUERIES)).isPositive();
+      command("CLIENT", "KILL", "ID", "" + leaving.processId);
     }
     await()
         .atMost(AWAIT_TIMEOUT)
@@ -214,7 +216,7 @@ class PostgresProtocolTest extends PostgresFixture {
     command("CONFIG", "SET", "maxmemory-clients", "1mb");
     String text = "SELECT '" + "x".repeat(20_000) + "'";
     for (int i = 0; i < 50; i++) {
-      assertThat(client.bind("", text).sync()).isEqualTo("1 2 ZI");
+      assertThat(client.bind("", text).send('E', "", 0).sync()).endsWith("<SELECT 1> ZI");
     }
     for (int i = 0;
         client
