@@ -8,12 +8,12 @@ import tempfile
 
 from common import ROOT, Server, alternate, commands, encode, fail, median, pipe, report, spread, table
 
-EVENTS = 300_000
+EVENTS = 200_000
 STREAMS = 1000
 PER_APPEND = 5
 DATA = "x" * 64
 # durability, COUNT, events in a round
-CASES = {"everysec": [(100, EVENTS), (1, 10_000)], "always": [(100, 100_000)]}
+CASES = {"everysec": [(100, EVENTS), (1, 4000)], "always": [(100, 60_000)]}
 
 
 def fill(redis, hydrion):

@@ -28,22 +28,18 @@ public final class GroupService {
 
   private static final MetricFamily GROUPS =
       gauge("event_groups", "Consumer groups of events; 0 on a replica");
-
-  /** A figure that is reported for each group, and as a sum. */
-  private record Figure(MetricFamily each, MetricFamily sum, ToLongFunction<GroupStatus> value) {
-    Figure(String name, String help, ToLongFunction<GroupStatus> value) {
-      this(
-          gauge("event_group_" + name, help + ", by consumer group"),
-          gauge("event_groups_" + name, help + ", in all consumer groups"),
-          value);
-    }
-  }
-
-  private static final List<Figure> FIGURES =
-      List.of(
-          new Figure("lag", "Events that have not been delivered yet", GroupStatus::lag),
-          new Figure("pending", "Events that wait for an acknowledgement", GroupStatus::pending),
-          new Figure("parked", "Events that are parked", GroupStatus::parked));
+  private static final MetricFamily LAG =
+      gauge("event_group_lag", "Undelivered events, with the label group");
+  private static final MetricFamily LAG_SUM =
+      gauge("event_groups_lag", "Undelivered events of all consumer groups");
+  private static final MetricFamily PENDING =
+      gauge("event_group_pending", "Unacknowledged events, with the label group");
+  private static final MetricFamily PENDING_SUM =
+      gauge("event_groups_pending", "Unacknowledged events of all consumer groups");
+  private static final MetricFamily PARKED =
+      gauge("event_group_parked", "Parked events, with the label group");
+  private static final MetricFamily PARKED_SUM =
+      gauge("event_groups_parked", "Parked events of all consumer groups");
 
   private record Opened(EventStore store, EventGroups groups) {}
 
@@ -114,13 +110,18 @@ public final class GroupService {
 
   /** Reports the figures of the last second. */
   public void report(MetricSink out) {
+    out.put(GROUPS, measured.size());
+    report(out, LAG, LAG_SUM, GroupStatus::lag);
+    report(out, PENDING, PENDING_SUM, GroupStatus::pending);
+    report(out, PARKED, PARKED_SUM, GroupStatus::parked);
+  }
+
+  private void report(
+      MetricSink out, MetricFamily each, MetricFamily sum, ToLongFunction<GroupStatus> figure) {
     List<GroupStatus> groups = measured;
-    out.put(GROUPS, groups.size());
-    for (Figure figure : FIGURES) {
-      out.put(figure.sum, groups.stream().mapToLong(figure.value).sum());
-      for (GroupStatus group : groups) {
-        out.sample(figure.each, figure.value.applyAsLong(group), "group", group.settings().name());
-      }
+    out.put(sum, groups.stream().mapToLong(figure).sum());
+    for (GroupStatus group : groups) {
+      out.sample(each, figure.applyAsLong(group), "group", group.settings().name());
     }
   }
 }
