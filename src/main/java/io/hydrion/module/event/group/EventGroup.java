@@ -27,7 +27,7 @@ final class EventGroup {
   private final EventStore store;
   private final int number;
   private final AtomicLong totalBytes;
-  private final Set<CompletableFuture<Void>> waiters = ConcurrentHashMap.newKeySet();
+  private final Set<Runnable> waiters = ConcurrentHashMap.newKeySet();
   private volatile long dueMillis = Long.MAX_VALUE;
 
   /**
@@ -113,8 +113,9 @@ final class EventGroup {
   /** Returns a future that new events or {@link #wake} will complete. */
   CompletableFuture<Void> newSignal(Selection events) {
     CompletableFuture<Void> signal = StoreReads.whenAppended(store, events);
-    waiters.add(signal);
-    signal.whenComplete((result, failure) -> waiters.remove(signal));
+    Runnable waiter = () -> signal.complete(null);
+    waiters.add(waiter);
+    signal.whenComplete((result, failure) -> waiters.remove(waiter));
     return signal;
   }
 
@@ -122,7 +123,7 @@ final class EventGroup {
 
   /** Makes the blocked consumers read again. */
   void wake() {
-    waiters.forEach(signal -> signal.complete(null));
+    waiters.forEach(Runnable::run);
   }
 
   void wakeIfDue(long nowMillis) {
