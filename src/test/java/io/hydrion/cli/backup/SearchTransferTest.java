@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Test;
 
-/** Tests that backups and imports carry over search indexes. */
+/** Tests that backups and imports carry over search indexes and views. */
 class SearchTransferTest extends Deployments {
   private static void run(Hydrion server, String... commands) {
     for (String command : commands) {
@@ -30,6 +30,7 @@ class SearchTransferTest extends Deployments {
         "FT.CREATE i SCHEMA t TEXT",
         "FT.ALIASADD j i",
         "FT.DICTADD i word",
+        "TABLE.APPLYVIEW v TABLE\"t\" n I64",
         "FT.SYNUPDATE i g x y",
         "HSET a t x",
         "HSET b t y");
@@ -43,6 +44,7 @@ class SearchTransferTest extends Deployments {
     assertSucceeds(restore(target.port()));
     assertThat(search(target, "j x")).isEqualTo("[2, a, b]");
     assertThat(direct(target.port(), "FT.DICTDUMP i")).isEqualTo("[word]");
+    assertThat(direct(target.port(), "TABLE.KEYS TABLE\"v\"")).isEqualTo("[t]");
   }
 
   @Test
@@ -74,11 +76,13 @@ class SearchTransferTest extends Deployments {
         "FT.DROPINDEX old DD",
         "_FT.DICTADD i c",
         "FT.DICTDEL i a",
+        "TABLE.APPLYVIEW v TABLE\"t\" n I64",
         "FT.CREATE new SCHEMA t TAG");
     tool.finish();
     assertThat(result.get()).isTrue();
     assertThat(direct(target.port(), "FT._LIST")).isEqualTo("[i, new]");
     assertThat(direct(target.port(), "FT.DICTDUMP i")).isEqualTo("[b, c]");
+    assertThat(direct(target.port(), "TABLE.KEYS TABLE\"v\"")).isEqualTo("[t]");
     assertThat(search(target, "j @g:{y}")).isEqualTo("[1, a]");
     assertThat(search(target, "new *")).isEqualTo("[1, a]");
   }
