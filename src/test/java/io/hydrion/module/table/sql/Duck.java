@@ -1,5 +1,7 @@
 package io.hydrion.module.table.sql;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Table;
@@ -11,6 +13,8 @@ import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.format.CsvWriter;
 import io.hydrion.module.table.plan.Plan.Scan;
+import io.hydrion.module.table.sql.text.SqlStatements;
+import io.hydrion.module.table.sql.text.TableName;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -26,6 +30,7 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.sql.Timestamp;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -37,7 +42,15 @@ public final class Duck implements AutoCloseable {
   private final Statement duck = connection.createStatement();
   final Map<String, Table> tables = new TreeMap<>();
 
+  /** If not null, {@link #actual} also runs each query there. */
+  private final SqlPort port;
+
   public Duck() throws SQLException {
+    this(null);
+  }
+
+  Duck(SqlPort port) throws SQLException {
+    this.port = port;
     duck.execute("SET threads = 1");
     duck.execute("SET error_on_division_by_zero = false");
     duck.execute("SET ieee_floating_point_ops = false");
@@ -46,6 +59,9 @@ public final class Duck implements AutoCloseable {
 
   void add(String name, Table table) throws IOException, SQLException {
     tables.put(name, table);
+    if (port != null) {
+      port.add(name, table);
+    }
     StringBuilder columns = new StringBuilder();
     for (Column column : table.schema().columns()) {
       columns.append(columns.isEmpty() ? "" : ", ").append(quoted(column.name())).append(' ');
@@ -100,14 +116,24 @@ public final class Duck implements AutoCloseable {
 
   /** Runs a query in DuckDB and returns the rows as strings. */
   public List<String> expected(String sql) throws SQLException {
-    List<String> rows = new ArrayList<>();
     // Use a new JDBC statement, because DuckDB closes a statement when its query fails.
-    try (Statement query = connection.createStatement();
-        ResultSet answer = query.executeQuery(sql)) {
+    try (Statement query = connection.createStatement()) {
+      return rows(query.executeQuery(sql), ResultSet::getObject);
+    }
+  }
+
+  /** Reads a value of the current row. */
+  interface ValueReader {
+    Object read(ResultSet row, int column) throws SQLException;
+  }
+
+  static List<String> rows(ResultSet answer, ValueReader reader) throws SQLException {
+    List<String> rows = new ArrayList<>();
+    try (answer) {
       while (answer.next()) {
         StringBuilder row = new StringBuilder();
         for (int i = 1; i <= answer.getMetaData().getColumnCount(); i++) {
-          Object value = answer.getObject(i);
+          Object value = reader.read(answer, i);
           String plain =
               switch (value) {
                 case BigDecimal number -> number.toPlainString();
@@ -126,13 +152,31 @@ public final class Duck implements AutoCloseable {
 
   /** Runs a query in our engine and returns the rows as strings. */
   List<String> actual(String sql) {
-    return rows(execute(sql));
+    if (port == null) {
+      return rows(execute(sql));
+    }
+    List<String> received;
+    try {
+      received = port.rows(sql);
+    } catch (SQLException e) {
+      execute(sql); // throws if the engine refuses the query too
+      throw new AssertionError("only the port refuses " + sql + ": " + e, e);
+    }
+    // With the same tables as the port, the query is not planned a second time.
+    List<String> names = SqlStatements.tables(sql).stream().map(TableName::name).toList();
+    assertThat(received.stream().sorted().toList())
+        .as("through the port: %s", sql)
+        .isEqualTo(rows(execute(sql, names)).stream().sorted().toList());
+    return received;
   }
 
   /** Runs a query in our engine and returns the raw result. */
   public Result execute(String sql) {
-    List<Scan> scans = new ArrayList<>();
-    tables.forEach((name, table) -> scans.add(new Scan(name, table)));
+    return execute(sql, tables.keySet());
+  }
+
+  private Result execute(String sql, Collection<String> names) {
+    List<Scan> scans = names.stream().map(name -> new Scan(name, tables.get(name))).toList();
     return CpuEngine.execute(Sql.plan(sql, scans, List.of(), 0, new Budget()), Query.unlimited());
   }
 

@@ -8,7 +8,6 @@ import io.hydrion.module.table.Table;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.Integration;
-import io.hydrion.testing.StoreServers;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
@@ -24,7 +23,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests that random SQL statements modify the server's tables in the same way as DuckDB's. */
 @Integration
-class RandomChangesTest extends StoreServers {
+class RandomChangesTest extends SqlPortFixture {
   private static final List<String> TYPES =
       List.of(
           "INTEGER", "BIGINT", "DECIMAL(12,2)", "DOUBLE", "VARCHAR", "DATE", "TIMESTAMP", "BOOL");
@@ -33,6 +32,20 @@ class RandomChangesTest extends StoreServers {
     String second = first.equals("a") ? "b" : "a";
     String bytes = Bytes.string(Bytes.utf8(statement));
     return CommandTest.run(server.client(), "TABLE.SQL", "2", first, second, bytes);
+  }
+
+  /**
+   * Runs about half of the changes through the PostgreSQL port. Returns the number of rows, or the
+   * error.
+   */
+  private Object change(String table, String statement) {
+    try {
+      return statement.length() % 2 == 0
+          ? port.change(statement)
+          : sql(port.server, table, statement);
+    } catch (SQLException e) {
+      return e.getMessage();
+    }
   }
 
   private static void create(Hydrion server, Duck duck, String name, Random random)
@@ -85,8 +98,8 @@ class RandomChangesTest extends StoreServers {
   @Test
   void changes_areThoseOfDuckDb() throws IOException, SQLException {
     long seed = TestSeed.get();
-    Hydrion server = start("server");
-    check(server.client(), "TABLE.CREATE b SCHEMA 1 x I32", "OK");
+    Hydrion server = port.server;
+    port.change("CREATE TABLE b (x INTEGER)");
     long changed = 0;
     for (int round = 0; round < TestEffort.times(2); round++) {
       Random random = new Random(seed + round);
@@ -102,19 +115,19 @@ class RandomChangesTest extends StoreServers {
     assertThat(changed).isGreaterThan(200);
   }
 
-  private static long compare(Hydrion server, Duck duck, RandomSql.Query change, long seed)
+  private long compare(Hydrion server, Duck duck, RandomSql.Query change, long seed)
       throws SQLException {
     String table = change.ours().replaceFirst("^(INSERT INTO|UPDATE|DELETE FROM) (.).*", "$2");
     String which = "seed " + seed + ": " + change.ours();
     long rows = 0;
     try {
       rows = duck.change(change.theirs());
-      assertThat(sql(server, table, change.ours())).as("%s", which).isEqualTo(rows);
+      assertThat(change(table, change.ours())).as("%s", which).isEqualTo(rows);
     } catch (SQLException e) {
       // DuckDB's narrower types may overflow where ours do not.
       if (!e.getMessage().contains("Out of Range")) {
         assertThat(e.getMessage()).as("%s", which).contains("NOT NULL constraint");
-        assertThat(sql(server, table, change.ours())).asString().contains("can't be NULL");
+        assertThat(change(table, change.ours())).asString().contains("can't be NULL");
       }
     }
     assertThat(rows(server, table))

@@ -30,7 +30,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * results must match.
  */
 @Integration
-class RandomDialectTest {
+class RandomDialectTest extends SqlPortFixture {
   /**
    * The grammar of the random queries. Each line adds alternatives to a rule. The first alternative
    * of a rule ends the recursion. Ties in an ORDER BY are broken by all columns, so that a LIMIT
@@ -228,7 +228,7 @@ class RandomDialectTest {
     int invalid = 0;
     for (int round = 0; round < TestEffort.times(1); round++) {
       random.setSeed(seed + round);
-      try (Duck duck = new Duck()) {
+      try (Duck duck = new Duck(port)) {
         addTables(duck);
         for (int i = 0; i < QUERIES; i++) {
           rules.put("word", List.of(words.get(random.nextInt(words.size()))));

@@ -28,7 +28,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Compares the results of random queries on random tables with those of DuckDB. */
-class RandomSqlTest {
+class RandomSqlTest extends SqlPortFixture {
   /**
    * The names of the test tables, which collide with the aliases that Calcite generates for
    * subqueries.
@@ -75,7 +75,7 @@ class RandomSqlTest {
   @Test
   void describeAndExplain_takeAnyQuery() throws IOException, SQLException {
     Random random = new Random(TestSeed.get());
-    try (Duck duck = new Duck()) {
+    try (Duck duck = new Duck(port)) {
       duck.add("q", allTypes(random));
       RandomSql generator = new RandomSql(random, duck.tables);
       for (int i = TestEffort.times(5); i > 0; i--) {
@@ -117,7 +117,7 @@ class RandomSqlTest {
       }
       rows.column(0).appendValue(Bytes.utf8(text.toString()));
     }
-    try (Duck duck = new Duck()) {
+    try (Duck duck = new Duck(port)) {
       duck.add("t", Table.empty(rows.schema()).with(rows));
       for (String type : types.split(";", -1)) {
         String cast = "CAST(s AS " + type + ")";
@@ -186,7 +186,7 @@ class RandomSqlTest {
     return tables;
   }
 
-  private static void compare(
+  private void compare(
       int count, Function<RandomSql, RandomSql.Query> queries, Function<Random, List<Table>> tables)
       throws IOException, SQLException {
     long seed = TestSeed.get();
@@ -196,7 +196,7 @@ class RandomSqlTest {
     for (int round = 0; round < rounds; round++) {
       // Seed each round separately, so that a failing round can be rerun on its own.
       Random random = new Random(seed + round);
-      try (Duck duck = new Duck()) {
+      try (Duck duck = new Duck(port)) {
         for (Table table : tables.apply(random)) {
           duck.add(TABLES.get(duck.tables.size()), table);
         }
