@@ -102,6 +102,7 @@ class SqlDriversTest extends StoreServers {
         SELECT now() AT TIME ZONE 'Asia/Tokyo' => 0A000
         ALTER TABLE t ADD x INT => 0A000
         SELECT printf(repeat('%1$.0s', 101), 'a') => 22000
+        SELECT ROUND(f::numeric, 2), ROUND(CAST(f AS numeric)), ROUND((1 / 3)::numeric, 8) FROM t => [[0.50, 1, 0.33333333]]
         SELECT format('%s', 1) => 22000
         """);
   }
