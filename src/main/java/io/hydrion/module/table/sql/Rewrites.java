@@ -1,10 +1,7 @@
 package io.hydrion.module.table.sql;
 
-import org.apache.calcite.sql.SqlBasicTypeNameSpec;
-import io.hydrion.module.table.data.Type;
-import org.apache.calcite.sql.SqlNumericLiteral;
-import org.apache.calcite.sql.type.SqlTypeName;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
 import io.hydrion.util.Bytes;
 import java.util.List;
 import java.util.Map;
@@ -13,6 +10,7 @@ import java.util.function.Function;
 import org.apache.calcite.sql.JoinConditionType;
 import org.apache.calcite.sql.JoinType;
 import org.apache.calcite.sql.SqlBasicCall;
+import org.apache.calcite.sql.SqlBasicTypeNameSpec;
 import org.apache.calcite.sql.SqlCall;
 import org.apache.calcite.sql.SqlCharStringLiteral;
 import org.apache.calcite.sql.SqlDataTypeSpec;
@@ -23,12 +21,14 @@ import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlLiteral;
 import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlNodeList;
+import org.apache.calcite.sql.SqlNumericLiteral;
 import org.apache.calcite.sql.SqlOrderBy;
 import org.apache.calcite.sql.SqlUnknownLiteral;
 import org.apache.calcite.sql.SqlUtil;
 import org.apache.calcite.sql.fun.SqlCase;
 import org.apache.calcite.sql.fun.SqlStdOperatorTable;
 import org.apache.calcite.sql.parser.SqlParserPos;
+import org.apache.calcite.sql.type.SqlTypeName;
 import org.jspecify.annotations.Nullable;
 
 /** Replaces parsed expressions by calls of our own functions, before Calcite validates them. */
@@ -183,7 +183,7 @@ final class Rewrites {
           SqlCase.createSwitched(
               position, null, SqlNodeList.of(a.get(0)), SqlNodeList.of(a.get(1)), a.get(2));
       case "ROUND/1", "ROUND/2" -> roundedNumeric(call);
-case "RANDOM/0" -> RandomCalls.at(position);
+      case "RANDOM/0" -> RandomCalls.at(position);
       case "EPOCH/1" -> epoch(a.getFirst(), position);
       case "DATE_PART/2" -> isEpochOfInterval(call) ? epoch(a.get(1), position) : null;
       case "DATE_ADD/2" -> interval(a.get(1), name).addTo(a.get(0), position);
@@ -210,18 +210,30 @@ case "RANDOM/0" -> RandomCalls.at(position);
   }
 
   /**
- * Turns PostgreSQL's idiom {@code ROUND(x::NUMERIC, 2)} into a cast to a decimal, so that the result is exact even for a float. With more than six digits, too few would be left before the point.
- */
-private static @Nullable SqlNode roundedNumeric(SqlBasicCall round) {
-SqlNode value = round.operand(0);
-String digits = round.operandCount() == 1 ? "0" : round.operand(1) instanceof SqlNumericLiteral n ? n.toValue() : "";
-if (!digits.matches("[0-6]") || !value.isA(Set.of(SqlKind.CAST, SqlKind.ITEM)) || !(rewrite(value, round) instanceof SqlCall cast) || !cast.getOperator().getName().equals("$NUMERIC")) { return null; }
-SqlParserPos position = round.getParserPosition();
-var type = new SqlBasicTypeNameSpec(SqlTypeName.DECIMAL, Type.MAX_PRECISION, Integer.parseInt(digits), position);
-return SqlStdOperatorTable.CAST.createCall(position, cast, new SqlDataTypeSpec(type, position));
-}
+   * Turns PostgreSQL's idiom {@code ROUND(x::NUMERIC, 2)} into a cast to a decimal, so that the
+   * result is exact even for a float. With more than six digits, too few would be left before the
+   * point.
+   */
+  private static @Nullable SqlNode roundedNumeric(SqlBasicCall round) {
+    SqlNode value = round.operand(0);
+    String digits =
+        round.operandCount() == 1
+            ? "0"
+            : round.operand(1) instanceof SqlNumericLiteral n ? n.toValue() : "";
+    if (!digits.matches("[0-6]")
+        || !value.isA(Set.of(SqlKind.CAST, SqlKind.ITEM))
+        || !(rewrite(value, round) instanceof SqlCall cast)
+        || !cast.getOperator().getName().equals("$NUMERIC")) {
+      return null;
+    }
+    SqlParserPos position = round.getParserPosition();
+    var type =
+        new SqlBasicTypeNameSpec(
+            SqlTypeName.DECIMAL, Type.MAX_PRECISION, Integer.parseInt(digits), position);
+    return SqlStdOperatorTable.CAST.createCall(position, cast, new SqlDataTypeSpec(type, position));
+  }
 
-/**
+  /**
    * Rewrites {@code ~} and its variants. As in PostgreSQL, they match any part of the text, and a
    * dot matches a line break.
    */
