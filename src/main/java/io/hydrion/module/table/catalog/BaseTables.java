@@ -37,7 +37,12 @@ final class BaseTables {
     String database = contents.settings().getOrDefault("database", "default");
     Stream<Object[]> rows =
         switch (table.schema() + "." + table.name()) {
-          case "hydrion.session" -> Stream.<Object[]>of(row(contents.user(), database));
+          case "hydrion.session" ->
+              Stream.<Object[]>of(
+                  row(
+                      contents.user(),
+                      database,
+                      contents.now().toString().replace('T', ' ').replace("Z", "+00")));
           case "hydrion.settings" ->
               contents.settings().entrySet().stream()
                   .map(each -> row(each.getKey(), each.getValue()));

@@ -167,6 +167,11 @@ final class CatalogCompiler {
   }
 
   private RowSource functionRows(FunctionRows function, Scope scope) {
+    // A function with several columns, such as pg_get_keywords(), is defined as a view.
+    RelationName view = new RelationName("pg_catalog", function.call().name());
+    if (CatalogDefinitions.get().relations.containsKey(view)) {
+      return relation(view, scope);
+    }
     RowSource values =
         query(Select.of(List.of(new Item(function.call(), function.column())), null), scope);
     if (!function.hasOrdinality()) {

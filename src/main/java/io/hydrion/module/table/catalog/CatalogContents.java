@@ -1,5 +1,6 @@
 package io.hydrion.module.table.catalog;
 
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
@@ -15,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record CatalogContents(
     String user,
+    Instant now,
     List<String> databases,
     Map<String, String> settings,
     Supplier<List<Relation>> relations) {

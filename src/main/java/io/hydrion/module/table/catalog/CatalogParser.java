@@ -118,9 +118,7 @@ final class CatalogParser {
     if (in.accept("(")) {
       return in.close(query());
     } else if (in.accept("values")) {
-      return in.list(this::row).stream()
-          .reduce((left, right) -> new SetOperation("union", true, left, right))
-          .orElseThrow();
+      return unionAll(in.list(this::row));
     }
     in.expect("select");
     List<Term> distinct = null;
@@ -137,6 +135,18 @@ final class CatalogParser {
         in.accept("group", "by") ? in.list(terms::term) : List.of(),
         in.accept("having") ? terms.term() : null,
         List.of());
+  }
+
+  /** Combines rows in a balanced tree, so that their number does not count as nesting. */
+  private static Query unionAll(List<Query> rows) {
+    int half = rows.size() / 2;
+    return half == 0
+        ? rows.getFirst()
+        : new SetOperation(
+            "union",
+            true,
+            unionAll(rows.subList(0, half)),
+            unionAll(rows.subList(half, rows.size())));
   }
 
   private Query row() {
@@ -215,11 +225,10 @@ final class CatalogParser {
           : in.close(joins());
     }
     RelationName name = in.qualifiedName();
-    // A function without arguments, such as pg_get_keywords(), is defined as a view.
-    if (in.accept("(", ")") || !in.accept("(")) {
+    if (!in.accept("(")) {
       return new Source(name, false, alias(name.name()), columnNames());
     }
-    Call call = new Call(name.name(), in.close(in.list(terms::term)));
+    Call call = new Call(name.name(), in.close(terms.arguments()));
     boolean hasOrdinality = in.accept("with", "ordinality");
     String alias = alias(name.name());
     return new Source(new FunctionRows(call, alias, hasOrdinality), true, alias, columnNames());

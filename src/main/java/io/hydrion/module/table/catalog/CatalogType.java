@@ -4,6 +4,9 @@ import static java.lang.Integer.parseInt;
 
 import io.hydrion.module.table.data.SqlState;
 import java.nio.ByteBuffer;
+import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
@@ -28,7 +31,7 @@ public record CatalogType(
     STRING,
     /** An {@code Object[]}. */
     ARRAY,
-    /** A type that is listed, but whose only value in a catalog query is NULL. */
+    /** A {@code String} in the text format, which a query can pass on but not create. */
     OPAQUE,
     /** A placeholder for another type. */
     PSEUDO
@@ -40,6 +43,8 @@ public record CatalogType(
           .skip(1)
           .flatMap(CatalogType::withArray)
           .toList();
+
+  private static final Instant EPOCH = Instant.parse("2000-01-01T00:00:00Z");
 
   private static final Map<String, String> ALIASES =
       Map.of(
@@ -92,6 +97,10 @@ public record CatalogType(
   /** Converts a value of a catalog query's result from the text format to the binary format. */
   public static byte[] toBinary(int oid, String text) {
     CatalogType type = of(oid);
+    if (type.name.equals("timestamptz")) {
+      return CatalogValues.encode(
+          ChronoUnit.MICROS.between(EPOCH, OffsetDateTime.parse(text.replace(' ', 'T'))), type);
+    }
     Object value = CatalogValues.parse(text, type);
     if (type.kind == Kind.ARRAY) {
       CatalogType element = type.element();

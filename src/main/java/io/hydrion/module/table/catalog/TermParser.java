@@ -38,7 +38,8 @@ final class TermParser {
           "session_user",
           "current_role",
           "current_schema",
-          "current_catalog");
+          "current_catalog",
+          "current_timestamp");
 
   private static final Set<String> AGGREGATES =
       Set.of("count", "sum", "avg", "min", "max", "bool_and", "bool_or", "array_agg", "string_agg");
@@ -307,7 +308,7 @@ final class TermParser {
     }
   }
 
-  private List<Term> arguments() {
+  List<Term> arguments() {
     List<Term> arguments = in.isAt(")") ? new ArrayList<>() : in.list(this::term);
     if (in.accept("from")) {
       do {

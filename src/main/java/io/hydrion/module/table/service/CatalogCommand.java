@@ -18,6 +18,7 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.util.Bytes;
 import java.nio.charset.StandardCharsets;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -72,6 +73,7 @@ final class CatalogCommand {
     CatalogCall call = CatalogCall.parse(arguments(request).iterator());
     String user = new String(Bytes.of(request.session().auth().user()), StandardCharsets.UTF_8);
     List<View> readable = views.readable(request);
+    Instant now = Instant.ofEpochMilli(request.now());
     List<String> stores = visibleStores(request);
     reply(
         request,
@@ -80,7 +82,7 @@ final class CatalogCommand {
         (budget, to) -> {
           CatalogContents contents =
               new CatalogContents(
-                  user, stores, call.settings(), () -> relations(listing, readable, budget));
+                  user, now, stores, call.settings(), () -> relations(listing, readable, budget));
           write(new CatalogQuery(call, contents, budget), to);
         });
   }

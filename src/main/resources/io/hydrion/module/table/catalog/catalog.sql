@@ -11,7 +11,7 @@
 
 -- ---- What the server provides; see BaseTables
 
-TABLE hydrion.session (user_name name, database name);
+TABLE hydrion.session (user_name name, database name, now timestamptz);
 TABLE hydrion.settings (name, setting);
 TABLE hydrion.databases (oid oid, name name);
 TABLE hydrion.keywords (word);
@@ -25,6 +25,12 @@ TABLE hydrion.columns (relation oid, number int2, name name, type oid, modifier 
 VIEW hydrion.indexes AS SELECT index AS oid, (r.name || '_' || c.name || '_idx')::name AS name,
     relation, r.name AS table_name, c.name AS column_name, number, type, modifier, row_count
   FROM hydrion.columns c JOIN hydrion.relations r ON r.oid = relation WHERE index IS NOT NULL;
+
+-- Drivers recognize a type by the names of its four conversion functions, such as int4recv.
+VIEW hydrion.type_io AS SELECT *, CASE WHEN starts_with(name, '_') THEN 0 ELSE 4 * oid END io,
+    CASE WHEN starts_with(name, '_') THEN 'array_'
+      WHEN kind = 'OPAQUE' AND name <> 'bytea' THEN name || '_' ELSE name END prefix
+  FROM hydrion.types;
 
 -- Everything that a regclass can name.
 VIEW hydrion.classes AS
@@ -75,23 +81,25 @@ VIEW pg_type AS SELECT oid, name typname, 11::oid typnamespace, 10::oid typowner
       WHEN kind = 'OPAQUE' THEN 'U' ELSE left(kind, 1) END::char typcategory,
     false typispreferred, true typisdefined, ','::char typdelim, 0::oid typrelid,
     0::regproc typsubscript, element typelem, array_type typarray,
-    CASE left(name, 1) WHEN '_' THEN 750 ELSE 0 END::regproc typinput, 0::regproc typoutput,
-    CASE left(name, 1) WHEN '_' THEN 2400 ELSE 0 END::regproc typreceive, 0::regproc typsend,
+    (io + 1)::regproc typinput, (io + 2)::regproc typoutput, (io + 3)::regproc typreceive,
+    (io + 4)::regproc typsend,
     0::regproc typmodin, 0::regproc typmodout, 0::regproc typanalyze, 'i'::char typalign,
     'p'::char typstorage, false typnotnull, 0::oid typbasetype, -1 typtypmod, 0 typndims,
     CASE kind WHEN 'STRING' THEN 100 ELSE 0 END::oid typcollation, NULL typdefaultbin,
     NULL typdefault, NULL::text[] typacl
-  FROM hydrion.types;
+  FROM hydrion.type_io;
 
--- Drivers recognize an array type by these two functions.
 VIEW pg_proc AS SELECT oid::oid, proname::name, 11::oid pronamespace, 10::oid proowner,
     12::oid prolang, 1::float4 procost, 0::float4 prorows, 0::oid provariadic, 'f'::char prokind,
     false prosecdef, false proleakproof, true proisstrict, false proretset, 's'::char provolatile,
-    's'::char proparallel, 0::int2 pronargs, 0::int2 pronargdefaults, 2277::oid prorettype,
+    's'::char proparallel, 0::int2 pronargs, 0::int2 pronargdefaults, prorettype::oid,
     ''::oidvector proargtypes, NULL::oid[] proallargtypes, NULL::char[] proargmodes,
     NULL::text[] proargnames, NULL proargdefaults, proname prosrc, NULL probin, NULL prosqlbody,
     NULL::text[] proconfig, NULL::text[] proacl
-  FROM (VALUES (750, 'array_in'), (2400, 'array_recv')) p(oid, proname);
+  FROM (SELECT DISTINCT io + n, prefix || suffix, CASE n WHEN 2 THEN 2275 WHEN 4 THEN 17
+      ELSE coalesce(nullif(io, 0) / 4, 2277) END
+    FROM hydrion.type_io, unnest('{in,out,recv,send}'::text[]) WITH ORDINALITY f(suffix, n))
+    p(oid, proname, prorettype);
 
 VIEW pg_am AS SELECT oid::oid, amname::name, 0::regproc amhandler, amtype::char
   FROM (VALUES (2, 'heap', 't'), (403, 'btree', 'i'), (405, 'hash', 'i')) a(oid, amname, amtype);
@@ -230,6 +238,8 @@ FUNCTION current_setting(text, bool) text AS coalesce(
   CASE WHEN NOT $2 THEN raise(format('unrecognized configuration parameter "%s"', $1)) END);
 FUNCTION pg_client_encoding, getdatabaseencoding() name AS 'UTF8';
 FUNCTION pg_encoding_to_char(int4) name AS CASE $1 WHEN 6 THEN 'UTF8' ELSE '' END;
+FUNCTION pg_is_in_recovery() bool AS current_setting('in_hot_standby');
+FUNCTION now, current_timestamp() timestamptz AS (SELECT now FROM hydrion.session);
 FUNCTION pg_my_temp_schema() oid AS 0;
 FUNCTION pg_is_other_temp_schema(oid) bool AS false;
 
@@ -315,6 +325,7 @@ FUNCTION obj_description, pg_get_constraintdef, pg_get_triggerdef, pg_get_rulede
 FUNCTION obj_description, shobj_description, col_description, pg_get_constraintdef,
   pg_get_triggerdef, pg_get_ruledef, pg_get_serial_sequence, pg_get_expr(any, any) text AS NULL;
 FUNCTION pg_get_expr(text, oid, bool) text AS NULL;
+FUNCTION pg_stat_get_numscans(oid) int8 AS NULL;
 FUNCTION pg_partition_ancestors(regclass) SETOF regclass AS NULL;
 FUNCTION pg_relation_is_publishable(regclass) bool AS false;
 
@@ -456,6 +467,7 @@ TABLE pg_publication_namespace (oid oid, pnpubid oid, pnnspid oid);
 TABLE pg_publication_rel (oid oid, prpubid oid, prrelid oid, prqual, prattrs int2vector);
 TABLE pg_range (rngtypid oid, rngsubtype oid, rngmultitypid oid, rngcollation oid, rngsubopc oid,
   rngcanonical regproc, rngsubdiff regproc);
+TABLE pg_replication_slots (slot_name, plugin, slot_type, database, active bool);
 TABLE pg_rewrite (oid oid, rulename, ev_class oid, ev_type, ev_enabled, is_instead bool, ev_qual,
   ev_action);
 TABLE pg_seclabel (objoid oid, classoid oid, objsubid int4, provider, label);

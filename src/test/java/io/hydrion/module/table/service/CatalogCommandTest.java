@@ -30,6 +30,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -270,7 +271,7 @@ class CatalogCommandTest extends StoreServers {
         new Relation("trips", null, 0, 0, true, List.of(new Attribute("i", 23, -1, true, true)));
     new CatalogQuery(
             new CatalogCall(query, List.of(), List.of(), Map.of(), 1),
-            new CatalogContents("u", List.of(), Map.of(), () -> List.of(table)),
+            new CatalogContents("u", Instant.EPOCH, List.of(), Map.of(), () -> List.of(table)),
             budget)
         .run();
   }
