@@ -51,10 +51,11 @@ VIEW pg_class AS SELECT oid, name relname, 2200::oid relnamespace, 0::oid reltyp
     'p'::char relpersistence, kind relkind, width::int2 relnatts, 0::int2 relchecks,
     false relhasrules, false relhastriggers, false relhassubclass, false relrowsecurity,
     false relforcerowsecurity, true relispopulated, 'd'::char relreplident, false relispartition,
-    0::oid relrewrite, 0::oid relfrozenxid, 0::oid relminmxid, NULL::text[] relacl,
+    0::oid relrewrite, 0::oid relfrozenxid, 0::oid relminmxid,
+    CASE WHEN NOT is_writable THEN ARRAY[format('%I=r/%I', user, user)] END relacl,
     NULL::text[] reloptions, NULL relpartbound
-  FROM (SELECT oid, name, kind, row_count, width FROM hydrion.relations
-    UNION ALL SELECT oid, name, 'i', row_count, 1 FROM hydrion.indexes) r;
+  FROM (SELECT oid, name, kind, row_count, width, is_writable FROM hydrion.relations
+    UNION ALL SELECT oid, name, 'i', row_count, 1, true FROM hydrion.indexes) r;
 
 VIEW pg_attribute AS SELECT relation attrelid, name attname, type atttypid, -1 attstattarget,
     typlen attlen, number attnum, 0 attndims, -1 attcacheoff, modifier atttypmod, typbyval attbyval,
