@@ -37,7 +37,11 @@ final class BuiltInFunctions {
   private static final Pattern PLACEHOLDER = Pattern.compile("%(.?)");
   private static final Pattern NAME_PART =
       Pattern.compile("\"((?:[^\"]++|\"\")*+)\"?|[^.\\s][^.]*+");
-  private static final Pattern PLAIN_NAME = Pattern.compile("[a-z_][a-z0-9_]*");
+
+  /** The names that need no quotes unless they are reserved. */
+  private static final Pattern PLAIN_NAME =
+      Pattern.compile(
+          "(?!(time|timestamp|interval|position|precision|row|values|exists|current_time(stamp)?)$)[a-z_][a-z0-9_]*");
 
   /** Computes a function from its arguments. */
   interface Body {
@@ -76,7 +80,9 @@ final class BuiltInFunctions {
       case "format" -> counted(4, budget, a -> format((Object[]) a[0]));
       case "raise" ->
           a -> {
-            throw SqlState.FEATURE_NOT_SUPPORTED.error("%.200s", a[0]);
+            boolean isUndefined = a[0].equals("undefined_object");
+            throw (isUndefined ? SqlState.UNDEFINED_OBJECT : SqlState.FEATURE_NOT_SUPPORTED)
+                .error("%.200s", a[1]);
           };
       case "btrim" -> ofEngine(Function.TRIM, types, budget);
       case "regexp_like" -> ofEngine(Function.REGEXP_MATCHES, types, budget);

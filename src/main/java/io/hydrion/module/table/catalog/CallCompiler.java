@@ -16,6 +16,7 @@ import io.hydrion.module.table.catalog.CatalogType.Kind;
 import io.hydrion.module.table.data.SqlState;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -34,6 +35,11 @@ final class CallCompiler {
       Set.of("concat", "concat_ws", "format", "json_build_object");
 
   private final CatalogCompiler compiler;
+
+  /**
+   * The bodies by name and types. Calls share them, since one may hold a large compiled pattern.
+   */
+  private final Map<List<Object>, Body> builtIns = new HashMap<>();
 
   CallCompiler(CatalogCompiler compiler) {
     this.compiler = compiler;
@@ -93,7 +99,9 @@ final class CallCompiler {
     List<CatalogType> types = arguments.stream().map(Scalar::type).toList();
     Body body =
         routine.body() == null
-            ? BuiltInFunctions.of(routine.name(), types, result, compiler.budget)
+            ? builtIns.computeIfAbsent(
+                List.of(routine.name(), types),
+                any -> BuiltInFunctions.of(routine.name(), types, result, compiler.budget))
             : define(routine.body(), types, result);
     return new Scalar(
         result,
@@ -210,7 +218,10 @@ final class CallCompiler {
               : Optional.ofNullable(lookUp.apply(text))
                   .orElseThrow(() -> missing.error("\"%.200s\" does not exist", text));
     } else if (to.kind() != Kind.ARRAY) {
-      return text -> CatalogValues.parse((String) text, to);
+      return text -> {
+        compiler.budget.spend(((String) text).length() / 16);
+        return CatalogValues.parse((String) text, to);
+      };
     }
     Function<Object, @Nullable Object> each = fromText(to.element());
     Map<Object, Object[]> cache = new TreeMap<>(compiler.order);

@@ -28,6 +28,7 @@ import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /** Parses the clauses of a catalog query by recursive descent. */
 final class CatalogParser {
@@ -107,7 +108,8 @@ final class CatalogParser {
 
   private Query setOperations(Supplier<Query> operand, String... operators) {
     Query query = operand.get();
-    for (String operator; !(operator = in.acceptAny(operators)).isEmpty(); ) {
+    while (Stream.of(operators).anyMatch(in::isAt)) {
+      String operator = in.name();
       boolean isAll = operator.equals("union") && in.accept("all");
       query = new SetOperation(operator, isAll, query, operand.get());
     }
@@ -195,9 +197,8 @@ final class CatalogParser {
   private From joins() {
     nesting.enter();
     From from = source();
-    for (String side;
-        !(side = in.isAt("join") ? "inner" : in.acceptAny("inner", "left", "right", "cross"))
-            .isEmpty(); ) {
+    while (Stream.of("join", "inner", "left", "right", "cross").anyMatch(in::isAt)) {
+      String side = in.isAt("join") ? "inner" : in.name();
       in.accept("outer");
       in.expect("join");
       from =

@@ -19,7 +19,8 @@ interface CatalogSyntax {
 
   record Star(@Nullable String table) implements Term {}
 
-  record Cast(Term value, CatalogType type) implements Term {}
+  /** A cast. The modifiers are a length, or a precision and a scale. */
+  record Cast(Term value, CatalogType type, List<Term> modifiers) implements Term {}
 
   /** A function or an operator. Operators that are keywords have upper-case names. */
   record Call(String name, List<Term> arguments) implements Term {

@@ -128,13 +128,9 @@ final class CatalogTokens {
     return name;
   }
 
-  /** Reads a type, ignoring its modifiers. */
   CatalogType type() {
-    String name = qualifiedName().name();
-    if (accept("(")) {
-      close(list(this::next));
-    }
-    acceptAny("precision", "varying");
+    String name = accept("character", "varying") ? "varchar" : qualifiedName().name();
+    accept("precision");
     accept("without", "time", "zone");
     CatalogType type = CatalogType.named(accept("with", "time", "zone") ? name + "tz" : name);
     return accept("[", "]") ? type.array() : type;

@@ -78,7 +78,7 @@ final class TermCompiler {
       case Parameter parameter -> parameter(parameter.number(), scope);
       case Name name -> compiler.read(variable(name, scope));
       case Star unused -> throw SqlState.SYNTAX_ERROR.error("* is allowed only in the select list");
-      case Cast cast -> compiler.calls.cast(compile(cast.value(), scope), cast.type());
+      case Cast cast -> cast(cast, scope);
       case Call call -> call(call.name(), compile(call.arguments(), scope), scope);
       case Quantified quantified -> quantified(quantified, scope);
       case Subquery subquery -> subquery(subquery.use(), compiler.query(subquery.query(), scope));
@@ -86,6 +86,14 @@ final class TermCompiler {
           selectFor(aggregate.call().name(), scope.select()).aggregate(aggregate);
       case RowNumber window -> selectFor("row_number", scope.select()).rowNumber(window);
     };
+  }
+
+  private Scalar cast(Cast cast, Scope scope) {
+    List<Scalar> arguments = compile(cast.modifiers(), scope);
+    arguments.addFirst(compiler.calls.cast(compile(cast.value(), scope), cast.type()));
+    return arguments.size() == 1
+        ? arguments.getFirst()
+        : compiler.calls.compile("apply_modifiers", arguments, null);
   }
 
   static SelectPlan selectFor(String function, @Nullable SelectPlan select) {

@@ -118,7 +118,7 @@ final class TermParser {
   private Term above(Level lowest) {
     nesting.enter();
     Term term = primary();
-    for (Level level; (level = nextLevel()).compareTo(lowest) > 0; ) {
+    for (Level level = nextLevel(); level.compareTo(lowest) > 0; level = nextLevel()) {
       term =
           switch (level) {
             case OR, AND -> junction(term, level);
@@ -151,7 +151,9 @@ final class TermParser {
       return new Call(
           operator,
           left,
-          in.accept("escape") ? new Call("like_escape", right, above(level)) : right);
+          level == Level.PREDICATE && in.accept("escape")
+              ? new Call("like_escape", right, above(level))
+              : right);
     }
     in.expect("(");
     return new Quantified(
@@ -193,7 +195,7 @@ final class TermParser {
 
   private Term suffix(Term left) {
     if (in.accept("::")) {
-      return new Cast(left, in.type());
+      return cast(left);
     } else if (in.accept(".")) {
       return new Call("." + in.name(), left);
     } else if (in.accept("collate")) {
@@ -204,6 +206,10 @@ final class TermParser {
     Term index = term();
     in.expect("]");
     return new Call("[]", left, index);
+  }
+
+  private Term cast(Term value) {
+    return new Cast(value, in.type(), in.accept("(") ? in.close(in.list(this::term)) : List.of());
   }
 
   private Term subquery(Subquery.Use use) {
@@ -278,7 +284,7 @@ final class TermParser {
       case "cast" -> {
         Term value = term();
         in.expect("as");
-        return new Cast(value, in.close(in.type()));
+        return in.close(cast(value));
       }
       case "position" -> {
         Term part = above(Level.PREDICATE);

@@ -236,7 +236,9 @@ FUNCTION current_schemas(bool) name[] AS CASE WHEN $1 THEN '{pg_catalog,public}'
 FUNCTION current_setting(text) text AS current_setting($1, false);
 FUNCTION current_setting(text, bool) text AS coalesce(
   (SELECT setting FROM pg_settings WHERE lower(name) = lower($1)),
-  CASE WHEN NOT $2 THEN raise(format('unrecognized configuration parameter "%s"', $1)) END);
+  CASE WHEN NOT $2 THEN raise('undefined_object', 'there is no setting ' || $1) END);
+FUNCTION set_config(text, text, bool) text AS CASE current_setting($1) WHEN $2 THEN $2
+  ELSE raise('a query cannot change a setting: use SET') END;
 FUNCTION pg_client_encoding, getdatabaseencoding() name AS 'UTF8';
 FUNCTION pg_encoding_to_char(int4) name AS CASE $1 WHEN 6 THEN 'UTF8' ELSE '' END;
 FUNCTION pg_is_in_recovery() bool AS current_setting('in_hot_standby');
@@ -332,7 +334,8 @@ FUNCTION pg_relation_is_publishable(regclass) bool AS false;
 
 -- Tools call this only for the rows of catalogs that are empty here.
 FUNCTION json_build_object(text[]) json AS raise('json_build_object() is not supported');
-FUNCTION raise(text) text;
+FUNCTION raise(text) text AS raise('feature_not_supported', $1);
+FUNCTION raise(text, text) text;
 
 -- ---- Comparisons and numbers
 
@@ -345,6 +348,10 @@ FUNCTION "+", "-", "*", "/", "%", "&", "|", "<<", ">>"(anyelement, anyelement) a
 FUNCTION abs(anyelement) anyelement AS greatest($1, -$1);
 FUNCTION round(float8) float8 AS $1::int8;
 FUNCTION round(float8, int4) float8 AS round($1 * ('1e' || $2)::float8) / ('1e' || $2)::float8;
+
+-- Casts to varchar(n) and numeric(p, s) call these.
+FUNCTION apply_modifiers(text, int4) text AS left($1, $2);
+FUNCTION apply_modifiers(float8, int4, int4) float8 AS round($1, $3);
 
 -- ---- Aggregates
 
