@@ -14,7 +14,7 @@ public final class AppendException extends RuntimeException {
     STREAM_NOT_FOUND,
     /**
      * Some but not all of the appended event IDs already exist in the event stream, or the append
-     * repeats an ID.
+     * repeats an ID, or an ID belongs to an event that was deleted or has expired.
      */
     DUPLICATE_ID,
 

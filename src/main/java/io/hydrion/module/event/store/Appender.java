@@ -487,6 +487,7 @@ final class Appender {
       if (request.idDigest != null) {
         AppendResult before = find(request, request.idDigest);
         if (before != null) {
+          checkStillStored(request, before.version());
           request.where = new AppendResult(before.position(), before.version(), true);
           return;
         }
@@ -652,6 +653,19 @@ final class Appender {
   private long deletedBefore(Digest stream) throws IOException {
     Long deletedNow = deletions.isEmpty() ? null : deletions.get(stream);
     return deletedNow != null ? deletedNow : index.deletedBefore(stream);
+  }
+
+  /**
+   * Rejects the duplicate of an event that was deleted or has expired. A success would acknowledge
+   * an event that nobody can read, and storing it again would let a late retry undo the deletion.
+   */
+  private void checkStillStored(AppendRequest request, long version) throws IOException {
+    long nextVersion = OpenFiles.read(() -> index.nextVersion(request.key));
+    if (version < deletedBefore(request.key)
+        || version < retentions.first(request.key, nextVersion, end)) {
+      throw new AppendException(
+          Reason.DUPLICATE_ID, "the ID belongs to an event that was deleted or has expired", -1);
+    }
   }
 
   /**

@@ -318,7 +318,8 @@ public final class EventStore implements Closeable {
    * Appends an event to a stream.
    *
    * <p>If the stream has ever had an event with this id, nothing is appended and the result is that
-   * event's location, regardless of the expected version.
+   * event's location, regardless of the expected version. If that event was deleted or has expired,
+   * the append fails.
    *
    * @param expectedVersion the stream's {@link StreamVersions#expected}; or {@link #ANY_VERSION},
    *     {@link #NO_STREAM}, {@link #STREAM_EXISTS}

@@ -61,7 +61,9 @@ final class EventModel {
       if (before.step.action == Action.APPEND
           && before.step.stream.equals(step.stream)
           && before.step.id.equals(step.id)) {
-        return new Outcome(new AppendResult(i, before.version, true), null);
+        return before.version < deletedBefore(step.stream)
+            ? new Outcome(null, Reason.DUPLICATE_ID)
+            : new Outcome(new AppendResult(i, before.version, true), null);
       }
     }
     long count = count(step.stream);

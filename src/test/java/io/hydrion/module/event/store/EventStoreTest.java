@@ -156,7 +156,13 @@ class EventStoreTest {
     test.store.close();
     test.open(SyncPolicy.everyWrite());
     for (int i = 0; i < count; i++) {
-      assertThat(test.append("s" + i % 7, "id" + i)).isEqualTo(new AppendResult(i, i / 7, true));
+      if (i % 7 == 3) {
+        assertThat(
+                test.refusal(test.store.append("s3", TestStore.event("id" + i, ""), ANY_VERSION)))
+            .isEqualTo(Reason.DUPLICATE_ID);
+      } else {
+        assertThat(test.append("s" + i % 7, "id" + i)).isEqualTo(new AppendResult(i, i / 7, true));
+      }
     }
   }
 

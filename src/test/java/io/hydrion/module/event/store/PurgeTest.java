@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.module.event.AppendException;
+import io.hydrion.module.event.AppendException.Reason;
 import io.hydrion.module.event.Selection;
 import io.hydrion.module.event.SyncPolicy;
 import io.hydrion.testing.TestEffort;
@@ -98,7 +99,10 @@ class PurgeTest {
           assertThat(owner.append("s", "id" + version).version()).isEqualTo(version);
           live.add(version + " id" + version);
           version++;
-          assertThat(owner.append("s", "id0").isDuplicate()).isTrue();
+          assertThat(
+                  owner.refusal(
+                      owner.store.append("s", TestStore.event("id0", ""), EventStore.ANY_VERSION)))
+              .isEqualTo(live.contains("0 id0") ? null : Reason.DUPLICATE_ID);
         }
       }
       assertThat(ids(owner, Selection.stream("s", 0))).isEqualTo(live);

@@ -81,7 +81,7 @@ class RetentionTest {
     assertThat(test.store.versions("s").expected()).isEqualTo(10);
     assertThatThrownBy(() -> test.append("s", "new", EventStore.NO_STREAM))
         .hasMessageContaining("exists");
-    assertThat(test.append("s", "e0").isDuplicate()).isTrue();
+    assertThatThrownBy(() -> test.append("s", "e0")).hasMessageContaining("has expired");
     assertThat(test.append("s", "new", 10).version()).isEqualTo(10);
     assertThat(test.store.loadSnapshot("s")).isNotNull();
   }

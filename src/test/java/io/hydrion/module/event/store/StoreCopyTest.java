@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.hydrion.module.event.AppendException;
 import io.hydrion.module.event.AppendException.Reason;
 import io.hydrion.module.event.AppendResult;
+import io.hydrion.module.event.NewEvent;
 import io.hydrion.module.event.Selection;
 import io.hydrion.module.event.StoredSnapshot;
 import io.hydrion.module.event.SyncPolicy;
@@ -110,7 +111,9 @@ class StoreCopyTest {
           listen();
         }
         default -> {
-          original.append(stream, "" + random.nextInt(500));
+          NewEvent event = TestStore.event("" + random.nextInt(500), "data " + i);
+          assertThat(original.refusal(original.store.append(stream, event, -1)))
+              .isIn(null, Reason.DUPLICATE_ID);
           original.clock.advanceMillis(1);
         }
       }
