@@ -13,6 +13,7 @@ import io.hydrion.testing.DataFiles;
 import io.hydrion.testing.EventFiles;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawSocket;
+import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -29,7 +30,9 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Flow;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -129,6 +132,72 @@ class ClusterEventsTest extends TwoNodes {
         .endsWith("a1", "a2");
     assertThat(read(first, "/all?count=1")).containsExactlyInAnyOrder("a0", "b0");
     assertThat(read(first, "/all?from=1&count=1")).containsExactly("a1");
+  }
+
+  private static CompletableFuture<String> blocked(
+      Hydrion owner, int clients, Supplier<String> read) {
+    CompletableFuture<String> reply =
+        CompletableFuture.supplyAsync(read, Thread::startVirtualThread);
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(
+            () -> {
+              try (Jedis client = direct(owner)) {
+                return call(client, "INFO clients").contains("blocked_clients:" + clients);
+              }
+            });
+    return reply.orTimeout(AWAIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+  }
+
+  @Test
+  @Integration
+  void blockedRead_followsItsSlot() {
+    append(first, "b", 0);
+    String read = "EVENT.READ b FROM $ BLOCK 0";
+    try (Jedis client = direct(first)) {
+      var redirected = blocked(first, 1, () -> call(client, read));
+      var local = blocked(first, 2, () -> call(first, read));
+      var forwarded =
+          blocked(first, 3, () -> send(request(second, "/poll/streams/b?from=1&blockMillis=0")));
+      move("b", first, second);
+      append(second, "b", 1);
+      assertThat(redirected.join()).contains("MOVED");
+      assertThat(List.of(local.join(), forwarded.join()))
+          .allSatisfy(reply -> assertThat(reply).contains("b1").doesNotContain("b0"));
+    }
+  }
+
+  @Test
+  @Integration
+  void allShards_areFollowedAndListed() {
+    assertThat(call(first, "EVENT.READALL BLOCK 0")).contains("CLUSTER option");
+    append(first, "b", 0);
+    String poll = "/poll/all?cluster=true&blockMillis=0&from=";
+    var reply = blocked(first, 1, () -> send(request(first, poll + "$")));
+    append(second, "a", 0);
+    assertThat(reply.join()).contains("\"a0\"").doesNotContain("\"b0\"");
+    append(first, "b", 1);
+    assertThat(send(request(second, poll + new JsonObject(reply.join()).getString("checkpoint"))))
+        .contains("\"b1\"")
+        .doesNotContain("\"a0\"");
+    try (Stream<String> lines =
+        HTTP.sendAsync(
+                request(first, "/subscribe/all?cluster=true&withCaughtUp=true").build(),
+                HttpResponse.BodyHandlers.ofLines())
+            .join()
+            .body()) {
+      assertThat(
+              lines.takeWhile(line -> !line.contains("caughtup")).map(ClusterEventsTest::eventId))
+          .contains("a0", "b0", "b1");
+    }
+
+    JsonObject page = new JsonObject(send(request(first, "/streams?count=1")));
+    move("b", first, second);
+    JsonObject rest =
+        new JsonObject(send(request(second, "/streams?cursor=" + page.getString("cursor"))));
+    assertThat(rest.getString("cursor")).isEqualTo("0");
+    assertThat(page.getJsonArray("streams").addAll(rest.getJsonArray("streams")))
+        .containsOnly("a", "b");
   }
 
   @Test

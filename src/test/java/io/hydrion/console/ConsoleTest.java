@@ -489,6 +489,23 @@ class ConsoleTest extends ConsoleFixture {
   }
 
   @Test
+  void eventStreams_areListed_andParkedEventsReplayed() {
+    call("EVENT.APPEND", "order-1", "x", "EVENT", "y", "EVENT", "z");
+    call("EVENT.APPEND", "other", "x");
+    call("EVENT.GROUP", "CREATE", "billing", "PREFIX", "order-");
+    call("EVENT.READGROUP", "billing", "worker-1", "COUNT", "1");
+    call("EVENT.NACK", "billing", "worker-1", "0", "PARK");
+    open("events");
+    browser.sees("2 streams", "billing\torder-*\t2\t0\t1");
+    browser.type("Prefix", "ord" + Keys.ENTER);
+    browser.sees("1 stream");
+    browser.click("billing");
+    browser.clickInRow("worker-1", "Replay");
+    browser.confirm("Replay");
+    browser.sees("No parked events");
+  }
+
+  @Test
   void events_areFollowed_butNothingIsAskedInAHiddenTab() {
     open("events");
     browser.sees("No events");
@@ -695,7 +712,7 @@ class ConsoleTest extends ConsoleFixture {
       browser.type("Command", "event.append a after-the-failover" + Keys.ENTER);
       browser.sees("(integer) 0");
       browser.click("Events");
-      browser.sees("Recently written", "after-the-failover");
+      browser.sees("1 stream", "after-the-failover");
       browser.click("Activity");
       browser.sees("client|list");
     }

@@ -36,6 +36,12 @@ public record Event(
   /** The maximum data size of an event or a snapshot, in bytes. */
   public static final int DATA_MAX = 16 << 20;
 
+  /**
+   * The notice that a subscription has delivered all existing events. Only a server's clients that
+   * ask for it get it.
+   */
+  public static final Event CAUGHT_UP = ofCheckpoint("");
+
   /** An event or a deletion. */
   public Event(
       long position,
@@ -60,6 +66,11 @@ public record Event(
   /** Creates a checkpoint notice, which tells a reader where to resume. */
   public static Event ofCheckpoint(String checkpoint) {
     return new Event(-1, "", -1, "", "", 0, new byte[0], "", false, false, checkpoint);
+  }
+
+  /** Whether this is {@link #CAUGHT_UP}. */
+  public boolean isCaughtUp() {
+    return stream.isEmpty() && !isCheckpoint();
   }
 
   public boolean isCheckpoint() {

@@ -14,6 +14,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.hydrion.util.Bytes;
 import io.vertx.ext.web.handler.HttpException;
 import java.io.IOException;
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /** Parses request bodies into trees of bounded size. Any invalid body results in a 400. */
@@ -32,7 +33,7 @@ public final class JsonBody {
 
   /**
    * Parses a JSON object of short strings and a field {@code data} in Base64, which becomes a
-   * binary node.
+   * binary node. So does the text of any value in the field {@code json}.
    */
   public static final JsonBody DATA = new JsonBody("data", true);
 
@@ -106,6 +107,8 @@ public final class JsonBody {
       int offset = isPayload ? (int) parser.currentTokenLocation().getByteOffset() : -1;
       if (isPayload && isBase64) {
         object.put(name, binary(parser, name, lengthAt(body, offset)));
+      } else if (isBase64 && name.equals("json")) {
+        object.put(name, source(parser, body));
       } else if (offset >= 0) { // Jackson reports no byte offset for UTF-16 input.
         object.putPOJO(name, new RawString(body, offset));
       } else if (value == JsonToken.START_ARRAY && hasParts) {
@@ -122,6 +125,16 @@ public final class JsonBody {
       }
     }
     return object;
+  }
+
+  /** Returns the current value as it was sent, so that no number is rounded. */
+  private static byte[] source(JsonParser parser, OutputBuffer body) throws IOException {
+    int from = (int) parser.currentTokenLocation().getByteOffset();
+    if (from < 0) {
+      throw new HttpException(400, "ERR the body must be in UTF-8");
+    }
+    parser.skipChildren().finishToken();
+    return Arrays.copyOfRange(body.array(), from, (int) parser.currentLocation().getByteOffset());
   }
 
   /** Returns the distance from the quote at this offset to the next quote, or 0 if unknown. */

@@ -37,6 +37,7 @@ class OpenApiTest {
       assertThat(page.at("/info/version").asText()).isEqualTo(Version.text());
       // The API examples read this event stream.
       http.server.client().call("EVENT.APPEND", "account-1", "x");
+      http.server.client().call("EVENT.GROUP", "CREATE", "billing");
       http.server.client().call("STORE.CREATE", "pages", "MAXMEMORY", "64mb", "ENGINE", "disk");
       List<String> called = new ArrayList<>();
       for (var path : page.get("paths").properties()) {

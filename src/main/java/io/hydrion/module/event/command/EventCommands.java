@@ -27,9 +27,11 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.Arguments;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.security.acl.KeyPermission;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -125,6 +127,11 @@ public final class EventCommands {
             .trait(CommandTrait.FREES_DISK)
             .summary("Sets how many events a stream keeps, and for how long.")
             .run(this::retain),
+        row("EVENT.SCAN", -2, READONLY | ALONE)
+            .syntax("cursor:string [PREFIX prefix] [COUNT count]")
+            .complexity("O(1) for each call; O(N) for a whole listing, N = streams ever created")
+            .summary("Lists the names of event streams, a page at a time.")
+            .run(this::scan),
         row("EVENT.SCAVENGE", 1, ADMIN | ALONE)
             .complexity("O(N), N = events on the disk")
             .summary(
@@ -133,14 +140,14 @@ public final class EventCommands {
             .run(this::scavenge),
         snapshot(),
         row("EVENT.SUBSCRIBE", -2, PUBSUB | ALONE | WHILE_SUBSCRIBED)
-            .syntax("stream:key [FROM version:string]" + TYPES)
+            .syntax("stream:key [FROM version:string] [WITHCAUGHTUP]" + TYPES)
             .keys(1, 1, 1, "RO ACCESS")
             .complexity("O(1)")
             .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Sends the events of a stream from a version on, and then each new one.")
             .run(this::subscribe),
         row("EVENT.SUBSCRIBEALL", -1, PUBSUB | ALONE | WHILE_SUBSCRIBED)
-            .syntax("[CLUSTER] [FROM position]" + FILTER)
+            .syntax("[CLUSTER] [FROM position] [WITHCAUGHTUP]" + FILTER)
             .complexity("O(1)")
             .summary("Sends the events of all streams from a position on, and then each new one.")
             .run(this::subscribeAll),
@@ -263,23 +270,24 @@ public final class EventCommands {
   }
 
   private void readAll(Request request, RespWriter out) {
-    requireAllKeys(request, false);
     read(request, null, 1);
   }
 
   /**
-   * Checks that the client may see, or also write, the events of all streams; replies an error if
-   * not.
+   * Checks that the client may see, or also write, the events of all streams whose names have a
+   * prefix.
    */
-  private static void requireAllKeys(Request request, boolean writes) {
-    boolean isAllowed = Authorization.keys(request, writes).allowsAll();
-    if (!isAllowed) {
+  private static void requirePrefix(Request request, String prefix, boolean writes) {
+    if (!Authorization.keys(request, writes).allowsPrefix(Bytes.string(Bytes.utf8(prefix)))) {
       throw new CommandError("NOPERM No permissions to access a key");
     }
   }
 
   private void read(Request request, @Nullable String stream, int firstOption) {
     EventOptions options = EventOptions.parse(request, firstOption, EventOptions.READ);
+    if (stream == null) {
+      requirePrefix(request, options.prefix, false);
+    }
     EventPoll.Options wanted =
         new EventPoll.Options(
             options.selection(request, stream),
@@ -321,7 +329,7 @@ public final class EventCommands {
             i -> i > 0 && i == options.fromAt ? Bytes.of(poll.position()) : null,
             (again, out) -> {
               if (isOfAll) {
-                requireAllKeys(again, false);
+                requirePrefix(again, options.prefix, false);
               }
               page(out, poll);
             },
@@ -342,7 +350,7 @@ public final class EventCommands {
   }
 
   private void restore(Request request, RespWriter out) {
-    requireAllKeys(request, true);
+    requirePrefix(request, "", true);
     request.budget().reserve(request.byteCount());
     byte[] records = request.copy(1);
     calls.reply(
@@ -361,6 +369,27 @@ public final class EventCommands {
         request,
         store -> store.setRetention(stream, new Retention(options.maxCount, options.maxAge)).join(),
         (to, where) -> to.ok());
+  }
+
+  private void scan(Request request, RespWriter out) {
+    request.budget().reserve(request.byteCount());
+    String cursor = Objects.requireNonNullElse(request.utf8(1), "");
+    EventOptions options = EventOptions.parse(request, 2, EventOptions.SCAN);
+    KeyPermission keys = Authorization.keys(request, false);
+    calls.replyRead(
+        request,
+        reads -> reads.names(cursor, options.prefix, options.count),
+        (to, page) -> {
+          List<byte[]> names =
+              page.names().stream()
+                  .map(Bytes::utf8)
+                  .filter(name -> keys.allows(name, 0, name.length))
+                  .toList();
+          to.array(2);
+          to.bulk(page.cursor());
+          to.array(names.size());
+          names.forEach(to::bulk);
+        });
   }
 
   private void scavenge(Request request, RespWriter out) {
@@ -419,7 +448,7 @@ public final class EventCommands {
   }
 
   private void subscribeAll(Request request, RespWriter out) {
-    requireAllKeys(request, false);
+    requirePrefix(request, "", false);
     subscribe(request, null, 1);
   }
 
@@ -432,7 +461,13 @@ public final class EventCommands {
     calls.await(
         request,
         store ->
-            events.subscriptions().add(session, store, StoreReads.start(store, which, isNewOnly)),
+            events
+                .subscriptions()
+                .add(
+                    session,
+                    store,
+                    StoreReads.start(store, which, isNewOnly)
+                        .tellingCaughtUp(options.withCaughtUp)),
         (again, reply, begin) -> {
           EventReplies.confirmation(reply, name, stream, session);
           again.afterReply(begin);

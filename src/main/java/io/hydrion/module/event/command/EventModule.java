@@ -14,6 +14,7 @@ import io.hydrion.execution.metrics.MetricSink;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.module.ModuleContext;
 import io.hydrion.module.ServerModule;
+import io.hydrion.module.event.http.ConsumerRoutes;
 import io.hydrion.module.event.http.EventGrpc;
 import io.hydrion.module.event.http.EventRoutes;
 import io.hydrion.module.event.segment.DiskHealth;
@@ -60,6 +61,7 @@ public final class EventModule implements ServerModule {
     context.addCommands(new GroupCommands(events, groups, context.environment().clock()).table());
     context.addRoutes(gateway -> new EventGrpc(gateway, events));
     context.addRoutes(gateway -> new EventRoutes(gateway, events));
+    context.addRoutes(gateway -> new ConsumerRoutes(gateway));
     context.addInfo(new InfoSection("Stats", Shown.BY_DEFAULT, out -> report(events, out)));
     context.addInfo(new InfoSection("Stats", Shown.BY_DEFAULT, groups::report));
     context.addHealthCheck(() -> check(events));

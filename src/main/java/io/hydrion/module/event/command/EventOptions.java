@@ -29,12 +29,14 @@ public final class EventOptions {
           "block",
           "withcheckpoint",
           "cluster");
-  static final List<String> SUBSCRIBE = List.of("from", "type", "prefix", "cluster");
+  static final List<String> SUBSCRIBE =
+      List.of("from", "type", "prefix", "cluster", "withcaughtup");
+  static final List<String> SCAN = List.of("prefix", "count");
   static final List<String> RETAIN = List.of("maxcount", "maxage");
 
   /** The options without an operand. */
   private static final Set<String> FLAGS =
-      Set.of("nx", "xx", "withdeleted", "rev", "cluster", "withcheckpoint");
+      Set.of("nx", "xx", "withdeleted", "rev", "cluster", "withcheckpoint", "withcaughtup");
 
   private static final int COUNT = 1000;
 
@@ -54,6 +56,7 @@ public final class EventOptions {
   long blockMillis = -1;
 
   boolean withCheckpoint;
+  boolean withCaughtUp;
 
   /** The argument index of the FROM option's value, or 0 if the option is absent. */
   int fromAt;
@@ -62,7 +65,7 @@ public final class EventOptions {
   private boolean isBackward;
   private boolean isOfCluster;
   private final List<String> types = new ArrayList<>();
-  private String prefix = "";
+  String prefix = "";
   private boolean hasCondition;
 
   private EventOptions() {}
@@ -154,6 +157,7 @@ public final class EventOptions {
       case "from" -> fromAt = i;
       case "block" -> blockMillis = BlockingOptions.millis(request, i);
       case "withcheckpoint" -> withCheckpoint = true;
+      case "withcaughtup" -> withCaughtUp = true;
       case "rev" -> isBackward = true;
       case "cluster" -> isOfCluster = true;
       case "maxcount" -> maxCount = request.integer(i);

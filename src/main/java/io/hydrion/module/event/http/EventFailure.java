@@ -3,6 +3,7 @@ package io.hydrion.module.event.http;
 import io.hydrion.module.event.AppendException;
 import io.hydrion.module.event.client.AppendErrors;
 import io.hydrion.module.event.segment.DiskHealth;
+import io.hydrion.server.http.HttpErrors;
 import io.hydrion.server.http.OutputBuffer;
 import io.hydrion.util.text.Printable;
 import io.vertx.core.MultiMap;
@@ -44,14 +45,7 @@ record EventFailure(
       };
     }
     if (why instanceof HttpException refused) {
-      int status = refused.getStatusCode();
-      GrpcStatus grpc =
-          switch (status) {
-            case 403 -> GrpcStatus.PERMISSION_DENIED;
-            case 429 -> GrpcStatus.RESOURCE_EXHAUSTED;
-            default -> GrpcStatus.UNAVAILABLE;
-          };
-      return new EventFailure(status, grpc, refused.getPayload(), null);
+      return ofStatus(refused.getStatusCode(), refused.getPayload());
     }
     if (why instanceof IllegalArgumentException) {
       return new EventFailure(400, GrpcStatus.INVALID_ARGUMENT, text, null);
@@ -65,6 +59,31 @@ record EventFailure(
     }
     LOG.error("The event store has failed", why);
     return new EventFailure(503, GrpcStatus.UNAVAILABLE, text, null);
+  }
+
+  /** Converts the error reply of a command. */
+  static EventFailure ofReply(String error) {
+    int status =
+        switch (error.split(" ", 2)[0]) {
+          case "NOGROUP" -> 404;
+          case "BUSYGROUP" -> 409;
+          case "TRYAGAIN", "UNBLOCKED", "IOERR" -> 503;
+          default -> HttpErrors.status(error);
+        };
+    return ofStatus(status, error);
+  }
+
+  private static EventFailure ofStatus(int status, String text) {
+    GrpcStatus grpc =
+        switch (status) {
+          case 400 -> GrpcStatus.INVALID_ARGUMENT;
+          case 403 -> GrpcStatus.PERMISSION_DENIED;
+          case 404 -> GrpcStatus.NOT_FOUND;
+          case 409 -> GrpcStatus.ALREADY_EXISTS;
+          case 429 -> GrpcStatus.RESOURCE_EXHAUSTED;
+          default -> GrpcStatus.UNAVAILABLE;
+        };
+    return new EventFailure(status, grpc, text, null);
   }
 
   /** Returns the event stream's current version after a conflict, or -1 for other failures. */

@@ -155,30 +155,26 @@ public final class EventGrpc implements Routes {
       }
       case "ReadStream" -> {
         var read = parse(Proto.ReadStreamRequest.parser(), message);
-        send(call, EventMessages.selection(read), read.getCount(), false);
+        read(call, EventMessages.selection(read), read.getCount());
       }
       case "ReadAll" -> {
         var read = parse(Proto.ReadAllRequest.parser(), message);
-        send(call, EventMessages.selection(read), read.getCount(), false);
+        read(call, EventMessages.selection(read), read.getCount());
       }
-      case "SubscribeToStream" ->
-          send(
-              call,
-              EventMessages.selection(parse(Proto.SubscribeToStreamRequest.parser(), message)),
-              0,
-              true);
-      case "SubscribeToAll" ->
-          send(
-              call,
-              EventMessages.selection(parse(Proto.SubscribeToAllRequest.parser(), message)),
-              0,
-              true);
+      case "SubscribeToStream" -> {
+        var from = parse(Proto.SubscribeToStreamRequest.parser(), message);
+        subscribe(call, EventMessages.selection(from), from.getWithCaughtUp());
+      }
+      case "SubscribeToAll" -> {
+        var from = parse(Proto.SubscribeToAllRequest.parser(), message);
+        subscribe(call, EventMessages.selection(from), from.getWithCaughtUp());
+      }
       case "SetRetention" -> setRetention(call, parse(Proto.Retention.parser(), message));
       case "GetRetention" -> getRetention(call, parse(Proto.RetentionRequest.parser(), message));
       case "SaveSnapshot" -> saveSnapshot(call, parse(Proto.Snapshot.parser(), message));
       case "LoadSnapshot" -> loadSnapshot(call, parse(Proto.SnapshotRequest.parser(), message));
       case "DeleteSnapshot" -> deleteSnapshot(call, parse(Proto.SnapshotRequest.parser(), message));
-      default -> throw new IllegalStateException(method.getFullName());
+      default -> ConsumerGrpc.serve(method, call, message);
     }
   }
 
@@ -272,47 +268,56 @@ public final class EventGrpc implements Routes {
 
   // ---- calls with many responses
 
-  private void send(GrpcCall call, Selection which, int count, boolean isLive) {
+  private void read(GrpcCall call, Selection which, int count) {
     if (count < 0) {
       throw new IllegalArgumentException("count: " + count);
     }
-    EventSender stream =
-        new EventSender(events, call.exchange, which.stream(), isLive) {
-          @Override
-          OutputBuffer encode(List<Event> page) {
-            return GrpcCall.frame(page.stream().map(EventMessages::of).toList());
-          }
-
-          @Override
-          Future<Void> write(Buffer page) {
-            return call.writeFramed(page);
-          }
-
-          @Override
-          void end(@Nullable Throwable failure) {
-            if (failure == null) {
-              call.end();
-            } else {
-              call.fail(failure);
-            }
-          }
-        };
+    EventSender sender = sender(call, which, false);
     await(
         call,
-        events.call(
-            store ->
-                isLive
-                    ? Map.entry(store, StoreReads.start(store, which, false))
-                    : Map.entry(
-                        RequiredReads.stream(store, which), new StoreReads.Start(which, 0))),
-        start -> {
+        events.call(store -> RequiredReads.stream(store, which)),
+        store -> {
           if (count > 0) {
-            stream.sendPage(which, count);
+            sender.sendPage(which, count);
           } else {
-            // Send the headers now, since the first event may be a long time coming.
             call.sendHeaders();
-            stream.sendAll(start.getKey(), start.getValue(), isLive);
+            sender.sendAll(store, new StoreReads.Start(which, 0), false);
           }
         });
+  }
+
+  private void subscribe(GrpcCall call, Selection which, boolean withCaughtUp) {
+    EventSender sender = sender(call, which, true);
+    await(
+        call,
+        events.call(store -> Map.entry(store, StoreReads.start(store, which, false))),
+        start -> {
+          // Send the headers now, since the first event may be a long time coming.
+          call.sendHeaders();
+          sender.sendAll(start.getKey(), start.getValue().tellingCaughtUp(withCaughtUp), true);
+        });
+  }
+
+  private EventSender sender(GrpcCall call, Selection which, boolean isLive) {
+    return new EventSender(events, call.exchange, which, isLive) {
+      @Override
+      OutputBuffer encode(List<Event> page) {
+        return GrpcCall.frame(page.stream().map(EventMessages::of).toList());
+      }
+
+      @Override
+      Future<Void> write(Buffer page) {
+        return call.writeFramed(page);
+      }
+
+      @Override
+      void end(@Nullable Throwable failure) {
+        if (failure == null) {
+          call.end();
+        } else {
+          call.fail(failure);
+        }
+      }
+    };
   }
 }

@@ -61,11 +61,19 @@ enum EventPermission {
    * @throws HttpException when it is refused
    */
   void check(Exchange exchange, @Nullable String stream) {
+    check(exchange, stream, "");
+  }
+
+  /**
+   * Checks access to an event stream or, if {@code stream} is null, to all whose names have a
+   * prefix.
+   */
+  void check(Exchange exchange, @Nullable String stream, String prefix) {
     // Reject an overlong event stream name before the ACL check copies it.
     if (stream != null && stream.length() > EventRecord.TEXT_MAX) {
       throw new IllegalArgumentException("longer than " + EventRecord.TEXT_MAX + " bytes");
     }
-    checkUser(exchange, stream);
+    checkUser(exchange, stream, prefix);
     int restrictions = exchange.backend().controls().flags().restrictions();
     if ((restrictions & ServerFlags.STALE) != 0) {
       throw new HttpException(503, Errors.STALE);
@@ -75,7 +83,7 @@ enum EventPermission {
   }
 
   /** As {@link #check}, for {@code rename-command} and the ACL rules only. */
-  void checkUser(Exchange exchange, @Nullable String stream) {
+  void checkUser(Exchange exchange, @Nullable String stream, String prefix) {
     Backend backend = exchange.backend();
     if (backend.controls().commands().isRenamed(name)) {
       throw new HttpException(403, "ERR unknown command '" + name + "'");
@@ -90,7 +98,9 @@ enum EventPermission {
         new WordArguments(
             subcommand.isEmpty() ? List.of(name, key) : List.of(name, subcommand, key));
     Denial denial = user.check(command, call, 0);
-    if (denial == null && stream == null && !user.keys(command, call, 0, false).allowsAll()) {
+    if (denial == null
+        && stream == null
+        && !user.keys(command, call, 0, false).allowsPrefix(Bytes.string(Bytes.utf8(prefix)))) {
       denial = new Denial(Denial.Reason.KEY, 0);
     }
     if (denial != null) {

@@ -27,6 +27,7 @@ import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
@@ -43,7 +44,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class EventRoutes implements Routes {
   private static final List<String> EVENT_FIELDS =
-      List.of("eventId", "event_id", "eventType", "event_type", "data", "metadata");
+      List.of("eventId", "event_id", "eventType", "event_type", "data", "json", "metadata");
 
   private static final List<String> LIMITS = List.of("maxCount", "maxAgeMillis");
 
@@ -77,13 +78,18 @@ public final class EventRoutes implements Routes {
     return List.of("/streams/:id", "/streams/:id/snapshot", "/all");
   }
 
-  /** The stream that the path names. Names that are not UTF-8 would collide when decoded. */
+  /** The stream that the path names. */
   private static String stream(RoutingContext context) {
+    requireUtf8Path(context);
+    return context.pathParam("id");
+  }
+
+  /** Refuses names that are not UTF-8, which would collide when decoded. */
+  static void requireUtf8Path(RoutingContext context) {
     byte[] path = PathCommand.decode(context.request().path(), false);
     if (!Arrays.equals(path, Bytes.utf8(new String(path, StandardCharsets.UTF_8)))) {
       throw new HttpException(400, "ERR the name of a stream must be UTF-8");
     }
-    return context.pathParam("id");
   }
 
   private Exchange begin(RoutingContext context, EventPermission right, String stream) {
@@ -202,11 +208,18 @@ public final class EventRoutes implements Routes {
   }
 
   private static byte[] data(JsonNode json) {
+    if (json.get("json") instanceof BinaryNode text) {
+      if (json.hasNonNull("data")) {
+        throw new HttpException(400, "ERR send either data or json, not both");
+      }
+      return text.binaryValue();
+    }
     if (json.get("data") instanceof BinaryNode data) {
       return data.binaryValue();
     }
     if (json.hasNonNull("data")) {
-      throw new HttpException(400, "ERR data must be a string");
+      throw new HttpException(
+          400, "ERR data must be a string in Base64; send JSON in the field json");
     }
     return Bytes.EMPTY;
   }
@@ -296,13 +309,14 @@ public final class EventRoutes implements Routes {
   private void loadSnapshot(RoutingContext context) {
     String stream = stream(context);
     Exchange exchange = begin(context, EventPermission.LOAD_SNAPSHOT, stream);
+    DataFormat format = DataFormat.of(context);
     await(
         context,
         RequiredReads.snapshot(
             events,
             exchange,
             stream,
-            EventRoutes::json,
+            snapshot -> json(snapshot, format),
             body -> {
               if (!context.response().closed()) {
                 exchange.respondJson(200, body);
@@ -311,11 +325,11 @@ public final class EventRoutes implements Routes {
         sent -> {});
   }
 
-  private static OutputBuffer json(StoredSnapshot snapshot) {
+  private static OutputBuffer json(StoredSnapshot snapshot, DataFormat format) {
     byte[] data = snapshot.data();
     OutputBuffer json = new OutputBuffer(data.length / 3 * 4 + 128);
     json.add("{\"version\":" + snapshot.version() + ",\"time\":" + snapshot.timeMillis());
-    json.add(",\"data\":").base64(data, 0, data.length);
+    format.write(json.add(','), ByteBuffer.wrap(data));
     return json.add('}');
   }
 
@@ -390,6 +404,7 @@ public final class EventRoutes implements Routes {
     String first = context.request().getParam("from", "0");
     // A cluster-wide subscription starts from a checkpoint, not a numeric position.
     boolean isOfCluster = flag(context, "cluster");
+    boolean withCaughtUp = flag(context, "withCaughtUp");
     boolean isNewOnly = !isOfCluster && last == null && first.equals("$");
     long from =
         isOfCluster || isNewOnly ? 0 : last != null ? after(last) : number(context, "from", 0);
@@ -407,7 +422,7 @@ public final class EventRoutes implements Routes {
           if (isNewOnly) {
             context.response().write("id: " + (start.getValue().which().from() - 1) + "\n\n");
           }
-          response.sendAll(start.getKey(), start.getValue(), true);
+          response.sendAll(start.getKey(), start.getValue().tellingCaughtUp(withCaughtUp), true);
         });
   }
 
@@ -424,11 +439,12 @@ public final class EventRoutes implements Routes {
    */
   private EventSender response(RoutingContext context, Selection which, boolean isLive) {
     HttpServerResponse response = context.response();
-    return new EventSender(events, Exchange.begin(context, gateway), which.stream(), isLive) {
+    DataFormat format = DataFormat.of(context);
+    return new EventSender(events, Exchange.begin(context, gateway), which, isLive) {
       @Override
       OutputBuffer encode(List<Event> page) {
         OutputBuffer out = new OutputBuffer(size(page));
-        page.forEach(event -> EventRoutes.write(out, event, which, isLive));
+        page.forEach(event -> EventRoutes.write(out, event, which, isLive, format));
         return out;
       }
 
@@ -455,7 +471,12 @@ public final class EventRoutes implements Routes {
     };
   }
 
-  private static void write(OutputBuffer out, Event event, Selection which, boolean isLive) {
+  private static void write(
+      OutputBuffer out, Event event, Selection which, boolean isLive, DataFormat format) {
+    if (event.isCaughtUp()) {
+      out.add("event: caughtup\ndata: {\"caughtUp\":true}\n\n");
+      return;
+    }
     if (isLive) {
       if (which.clusterFrom() == null) {
         out.add("id: " + (which.after(event).from() - 1) + "\n");
@@ -467,12 +488,12 @@ public final class EventRoutes implements Routes {
     if (event.isCheckpoint()) {
       out.add("{\"checkpoint\":").string(event.checkpoint());
     } else {
-      writeFields(out, event);
+      writeFields(out, event, format);
     }
     out.add(isLive ? "}\n\n" : "}\n");
   }
 
-  private static void writeFields(OutputBuffer out, Event event) {
+  private static void writeFields(OutputBuffer out, Event event, DataFormat format) {
     out.add("{\"position\":" + event.position() + ",\"streamId\":").string(event.stream());
     // Repeat streamId as stream_id, for compatibility with the HydraDB event store.
     out.add(",\"stream_id\":").string(event.stream());
@@ -481,8 +502,8 @@ public final class EventRoutes implements Routes {
     if (!event.metadata().isEmpty()) {
       out.add(",\"metadata\":").string(event.metadata());
     }
-    out.add(",\"time\":" + event.timeMillis() + ",\"data\":");
-    out.base64(event.data(), 0, event.data().length);
+    out.add(",\"time\":" + event.timeMillis() + ",");
+    format.write(out, ByteBuffer.wrap(event.data()));
     if (event.isDeletion()) {
       out.add(",\"deleted\":true");
     } else if (event.isTruncation()) {

@@ -28,20 +28,21 @@ abstract class EventSender implements Flow.Subscriber<List<Event>> {
   private final EventService events;
   private final Exchange exchange;
   private final @Nullable String stream;
+  private final String prefix;
   private final EventPermission right;
   private Flow.@Nullable Subscription subscription;
   private volatile boolean isOver;
 
   /**
-   * @param stream the event stream to send, or null for all
-   * @throws HttpException if the client may not read it
+   * @throws HttpException if the client may not read these events
    */
-  EventSender(EventService events, Exchange exchange, @Nullable String stream, boolean isLive) {
+  EventSender(EventService events, Exchange exchange, Selection which, boolean isLive) {
     this.events = events;
     this.exchange = exchange;
-    this.stream = stream;
+    stream = which.stream();
+    prefix = isLive ? "" : which.prefix(); // EVENT.SUBSCRIBEALL needs all keys
     right = EventPermission.toRead(stream, isLive);
-    right.check(exchange, stream);
+    right.check(exchange, stream, prefix);
     exchange.onEnd(this::cancel);
   }
 
@@ -147,7 +148,7 @@ abstract class EventSender implements Flow.Subscriber<List<Event>> {
       return Future.failedFuture("the response has ended");
     }
     try {
-      right.checkUser(exchange, stream);
+      right.checkUser(exchange, stream, prefix);
       return write(page);
     } catch (HttpException e) {
       finish(e);

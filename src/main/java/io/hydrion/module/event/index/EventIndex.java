@@ -235,6 +235,17 @@ public final class EventIndex {
     return java.util.Arrays.copyOf(positions, n);
   }
 
+  /** Skips the positions that are known not to hold the first event of an event stream. */
+  public long nextCreation(long from) throws IOException {
+    long next = from;
+    for (IndexPart part : parts) {
+      if (part instanceof IndexFile file && next >= file.first() && next < file.end()) {
+        next = file.nextCreation(next);
+      }
+    }
+    return next;
+  }
+
   /** Reads the event at a position; returns null if it has a different id. */
   @FunctionalInterface
   public interface IdReader {

@@ -1,5 +1,7 @@
 package io.hydrion.module.event.index;
 
+import io.hydrion.module.event.index.IndexPart.IdCursor;
+import io.hydrion.module.event.index.IndexPart.StreamCursor;
 import io.hydrion.module.event.segment.Digest;
 import io.hydrion.module.event.segment.OpenFiles;
 import io.hydrion.persistence.log.LogDamageException;
@@ -7,6 +9,7 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,6 +30,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class IndexFile implements IndexPart {
   private static final int PAGES_IN_A_ROW = 16;
+
+  /** The number of positions that one bit of {@link #creations} stands for. */
+  private static final int BLOCK = 64;
 
   /**
    * The footer of an index file.
@@ -80,6 +86,12 @@ final class IndexFile implements IndexPart {
   private final FencePointers idFences;
   private final BloomFilter filter;
 
+  /**
+   * The blocks of positions in which an event stream may begin; null until streams are first
+   * listed.
+   */
+  private volatile @Nullable BitSet creations;
+
   private IndexFile(OpenFiles files, Path path, Footer footer, PageReader in) throws IOException {
     this.files = files;
     this.path = path;
@@ -114,7 +126,8 @@ final class IndexFile implements IndexPart {
    */
   @Override
   public long memory() {
-    return 8L * filter.words.length + streamFences.memory() + idFences.memory();
+    long blockBytes = creations == null ? 0 : (end() - first()) / BLOCK / Byte.SIZE;
+    return blockBytes + 8L * filter.words.length + streamFences.memory() + idFences.memory();
   }
 
   Path path() {
@@ -205,6 +218,24 @@ final class IndexFile implements IndexPart {
       }
     }
     return -1;
+  }
+
+  /**
+   * Returns the next position at which an event stream may begin, or the end of this file's range.
+   */
+  long nextCreation(long from) throws IOException {
+    BitSet blocks = creations;
+    if (blocks == null) {
+      blocks = new BitSet();
+      for (StreamCursor cursor = streams(); cursor.next(); ) {
+        if (cursor.firstVersion() == 0 && cursor.count() > 0) {
+          blocks.set((int) ((cursor.nextPosition() - first()) / BLOCK));
+        }
+      }
+      creations = blocks;
+    }
+    long block = blocks.nextSetBit((int) ((from - first()) / BLOCK));
+    return block < 0 ? end() : Math.max(from, first() + block * BLOCK);
   }
 
   // ---- full scans

@@ -207,6 +207,7 @@ public final class EventMessages {
         .setDeleted(event.isDeletion())
         .setTruncated(event.isTruncation())
         .setCheckpoint(event.checkpoint())
+        .setCaughtUp(event.isCaughtUp())
         .build();
   }
 

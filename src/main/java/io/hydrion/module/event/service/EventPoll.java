@@ -12,8 +12,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 
 /**
- * A client's read of one page of events, which can wait until there are any: BLOCK over RESP, and a
- * long poll over HTTP and gRPC. It holds no events while it waits. Thread-safe.
+ * A client's read of one page of events, which can wait until there are any (BLOCK). It holds no
+ * events while it waits. Thread-safe.
  */
 public final class EventPoll implements AutoCloseable {
   /**
@@ -77,7 +77,7 @@ public final class EventPoll implements AutoCloseable {
   private void read(EventStore store) throws IOException {
     CompletableFuture<Void> more = options.waits ? StoreReads.whenAppended(store, next) : appended;
     appended = more;
-    if (page.isDone()) { // timeOut() may have missed the new future
+    if (page.isDone()) { // close() may have missed the new future
       more.cancel(false);
       return;
     }
@@ -138,18 +138,11 @@ public final class EventPoll implements AutoCloseable {
     return next.checkpoint().checkpoint();
   }
 
-  /** Stops waiting: the page completes now, if necessary without events. */
-  public void timeOut() {
-    if (!page.isDone()) {
-      page.complete(new Held<>(emptyPage(), () -> {}));
-    }
-    appended.cancel(false);
-  }
-
   /** Stops waiting, and releases the page. Call it once. */
   @Override
   public void close() {
-    timeOut();
+    page.complete(new Held<>(List.of(), () -> {}));
+    appended.cancel(false);
     page.thenAccept(Held::close);
   }
 }

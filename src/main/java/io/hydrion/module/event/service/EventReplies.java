@@ -57,9 +57,11 @@ public final class EventReplies {
    */
   static void message(RespWriter out, @Nullable String stream, Event event) {
     out.push(3);
-    out.bulk(event.isCheckpoint() ? "checkpoint" : "event");
+    out.bulk(event.isCaughtUp() ? "caughtup" : event.isCheckpoint() ? "checkpoint" : "event");
     name(out, stream);
-    if (event.isCheckpoint()) {
+    if (event.isCaughtUp()) {
+      out.nil();
+    } else if (event.isCheckpoint()) {
       out.bulk(event.checkpoint());
     } else {
       event(out, event);

@@ -33,6 +33,9 @@ final class ResumableSubscription implements Flow.Subscription {
   @GuardedBy("this")
   private boolean isCancelled;
 
+  /** Whether the subscriber still waits to be told that it has caught up. */
+  private volatile boolean awaitsCaughtUp;
+
   ResumableSubscription(
       EventService events,
       ReadMemory.Reader reader,
@@ -48,6 +51,7 @@ final class ResumableSubscription implements Flow.Subscription {
   synchronized void attach(EventStore store, StoreReads.Start start) {
     if (!isCancelled && link == null) {
       link = new Link();
+      awaitsCaughtUp = start.tellsCaughtUp();
       new StoreReads(store, events.readMemory(), reader).pages(start, true).subscribe(link);
     }
   }
@@ -64,7 +68,7 @@ final class ResumableSubscription implements Flow.Subscription {
     try {
       EventStore store = events.store();
       Selection next = selection.clusterFrom() == null ? selection : selection.inCluster("$");
-      attach(store, StoreReads.start(store, next, true));
+      attach(store, StoreReads.start(store, next, true).tellingCaughtUp(awaitsCaughtUp));
     } catch (IOException | AppendException e) {
       cancel();
       subscriber.onError(e);
@@ -111,6 +115,9 @@ final class ResumableSubscription implements Flow.Subscription {
     @Override
     public void onNext(List<Event> page) {
       if (accepts(this)) {
+        if (page.getLast().isCaughtUp()) {
+          awaitsCaughtUp = false;
+        }
         subscriber.onNext(page);
       }
     }

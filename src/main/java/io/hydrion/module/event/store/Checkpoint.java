@@ -22,7 +22,7 @@ record Checkpoint(Map<Mark, BitSet> groups) {
   static final Checkpoint START = new Checkpoint(Map.of());
 
   private static final byte FORMAT = 1;
-  private static final int SLOTS = 16384;
+  static final int SLOTS = 16384;
 
   private static final int GROUPS_MAX = 1024;
 

@@ -59,14 +59,15 @@ final class CheckpointReader {
   }
 
   /** Reads a page, beginning with the slots that are furthest behind. */
-  Step read(Selection which, Checkpoint from, int most, long bytesMax) throws IOException {
+  Step read(EventReader.Pages pages, Selection which, Checkpoint from, int most, long bytesMax)
+      throws IOException {
     NavigableMap<Long, BitSet> starts = starts(from);
     if (starts.isEmpty()) {
       return new Step(new Page(List.of(), 0, true), new BitSet(), mark(0));
     }
     BitSet reached = new BitSet();
     Page page =
-        reader.pageWithDeletions(
+        pages.read(
             which.from(starts.firstKey()),
             most,
             bytesMax,

@@ -9,6 +9,7 @@ import io.hydrion.module.event.store.ReadMemory.Held;
 import io.hydrion.module.event.store.ReadMemory.Reader;
 import io.hydrion.persistence.log.LogDamageException;
 import java.io.IOException;
+import java.util.BitSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -30,6 +31,9 @@ final class ClusterFeed implements EventFeed.Source {
 
   /** The number of consecutively polled nodes that had no more events. */
   private int exhausted;
+
+  /** The slots whose events have been read to the end at least once. */
+  private final BitSet caughtUp = new BitSet();
 
   ClusterFeed(StreamRouter router, ReadMemory memory, Reader reader, Checkpoint from) {
     this.router = router;
@@ -90,6 +94,9 @@ final class ClusterFeed implements EventFeed.Source {
       Step step = held.value();
       checkpoint = checkpoint.with(step.slots(), step.mark());
       exhausted = step.page().isLast() ? exhausted + 1 : 0;
+      if (step.page().isLast()) {
+        caughtUp.or(step.slots());
+      }
       return new Held<>(new Page(step.page().events(), 0, false), held.release());
     } catch (LogDamageException e) {
       throw e; // retrying cannot fix corruption
@@ -101,6 +108,11 @@ final class ClusterFeed implements EventFeed.Source {
       exhausted++;
       return held(List.of(), false);
     }
+  }
+
+  @Override
+  public boolean hasReachedAllNodes() {
+    return caughtUp.cardinality() == Checkpoint.SLOTS;
   }
 
   private static Held<Page> held(List<Event> events, boolean isLast) {

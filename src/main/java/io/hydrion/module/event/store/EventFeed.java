@@ -36,6 +36,13 @@ final class EventFeed implements Flow.Subscription, Subscriptions.Listener {
   /** Supplies pages of events to a feed. */
   interface Source {
     Held<EventReader.Page> page(Selection which, int most) throws IOException;
+
+    /**
+     * False as long as some node has never been read to its end, for example because it is down.
+     */
+    default boolean hasReachedAllNodes() {
+      return true;
+    }
   }
 
   private final Source reader;

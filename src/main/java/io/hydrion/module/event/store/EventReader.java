@@ -102,6 +102,66 @@ final class EventReader {
     return reporting(bytesMax, cursor -> pageOfAll(cursor, which, most, bytesMax, filter, true));
   }
 
+  /**
+   * Reads a {@link #page} with one entry, which has only a name, for each existing event stream
+   * that begins in it.
+   */
+  Page pageOfNames(Selection which, int most, long bytesMax, Predicate<EventRecord> filter)
+      throws IOException {
+    return reporting(
+        bytesMax,
+        cursor -> {
+          List<Event> names = new ArrayList<>();
+          long next = which.from();
+          int bytes = 0;
+          for (long scanLeft = SCAN_BYTES;
+              names.size() < most && bytes < PAGE_BYTES && scanLeft > 0; ) {
+            cursor.seek(Math.min(index.nextCreation(next), cursor.end()));
+            if (!cursor.next()) {
+              return new Page(names, cursor.end(), true);
+            }
+            EventRecord record = cursor.record();
+            if (record.version() == 0
+                && hasPrefix(record, which)
+                && filter.test(record)
+                && isOfExistingStream(record)) {
+              bytes = add(bytes, record, bytesMax);
+              names.add(
+                  new Event(
+                      record.position(),
+                      record.streamName(),
+                      0,
+                      "",
+                      "",
+                      0,
+                      Bytes.EMPTY,
+                      "",
+                      false));
+            }
+            scanLeft -= SCAN_OVERHEAD + record.size();
+            next = record.position() + 1;
+          }
+          return new Page(names, next, false);
+        });
+  }
+
+  /** Whether a record is an event, possibly a removed one, of an event stream that exists now. */
+  private boolean isOfExistingStream(EventRecord record) throws IOException {
+    if ((record.kind() != EventRecord.Kind.EVENT && record.kind() != EventRecord.Kind.ERASED)
+        || isReset(record)) {
+      return false;
+    }
+    Digest stream = index.current(record.stream(index.seed()));
+    long deleted = index.deletedBefore(stream);
+    return deleted == 0 || nextVersion(stream) > deleted;
+  }
+
+  /** One of the methods that read a page across all event streams. */
+  interface Pages {
+    Page read(Selection which, int most, long bytesMax, Predicate<EventRecord> filter)
+        throws IOException;
+  }
+
   private interface PageRead {
     Page with(RecordCursor cursor) throws IOException;
   }

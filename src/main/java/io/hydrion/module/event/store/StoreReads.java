@@ -17,6 +17,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -122,6 +123,20 @@ public final class StoreReads {
   }
 
   /**
+   * Lists up to {@code most} event streams whose names have a prefix.
+   *
+   * @param cursor "0", or the cursor of the previous page
+   */
+  public Held<StreamNames> names(String cursor, String prefix, int most) throws IOException {
+    StreamRouter router = store.router;
+    return router == null
+        ? memory.read(
+            false, reader, limit -> StreamNames.ofStore(store.reader, cursor, prefix, most, limit))
+        : memory.read(
+            true, reader, limit -> StreamNames.ofCluster(router, cursor, prefix, most, limit));
+  }
+
+  /**
    * Loads a snapshot like {@link EventStore#loadSnapshot}. Its memory stays reserved until the
    * result is closed.
    */
@@ -145,7 +160,11 @@ public final class StoreReads {
   public Flow.Publisher<List<Event>> pages(Start start, boolean isLive) {
     return subscriber ->
         store.feed(
-            source(start, isLive), start.which, subscriber, EventFeed.pages(subscriber), isLive);
+            start.tellsCaughtUp ? withCaughtUp(source(start, isLive)) : source(start, isLive),
+            start.which,
+            subscriber,
+            EventFeed.pages(subscriber),
+            isLive);
   }
 
   /**
@@ -153,8 +172,17 @@ public final class StoreReads {
    *
    * @param deletedBefore the version of the event stream's last deletion if the subscriber should
    *     not be notified of it, or else 0
+   * @param tellsCaughtUp whether the subscriber gets {@link Event#CAUGHT_UP}
    */
-  public record Start(Selection which, long deletedBefore) {}
+  public record Start(Selection which, long deletedBefore, boolean tellsCaughtUp) {
+    public Start(Selection which, long deletedBefore) {
+      this(which, deletedBefore, false);
+    }
+
+    public Start tellingCaughtUp(boolean tells) {
+      return new Start(which, deletedBefore, tells);
+    }
+  }
 
   /**
    * Validates a subscription and resolves its starting point. Blocks.
@@ -212,6 +240,17 @@ public final class StoreReads {
         : events;
   }
 
+  /** Appends a notice to the first page that reaches the end. */
+  private static EventFeed.Source withCaughtUp(EventFeed.Source events) {
+    AtomicBoolean isTold = new AtomicBoolean();
+    return (which, most) -> {
+      Held<Page> held = events.page(which, most);
+      return held.value().isLast() && events.hasReachedAllNodes() && !isTold.getAndSet(true)
+          ? with(held, Event.CAUGHT_UP)
+          : held;
+    };
+  }
+
   /** Appends a checkpoint to a page if the scan went past the page's last event. */
   private static Held<Page> withCheckpoint(Held<Page> held, Selection which, int most) {
     Page page = held.value();
@@ -219,8 +258,13 @@ public final class StoreReads {
     if (page.next() == told || page.next() < 0 || page.events().size() >= most) {
       return held;
     }
+    return with(held, Event.ofCheckpoint(Long.toString(page.next())));
+  }
+
+  private static Held<Page> with(Held<Page> held, Event notice) {
+    Page page = held.value();
     List<Event> events = new ArrayList<>(page.events());
-    events.add(Event.ofCheckpoint(Long.toString(page.next())));
+    events.add(notice);
     return new Held<>(new Page(events, page.next(), page.isLast()), held.release());
   }
 

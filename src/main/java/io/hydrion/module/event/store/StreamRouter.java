@@ -81,6 +81,11 @@ final class StreamRouter {
   private static final byte END = 9;
 
   /**
+   * The operation code that requests the names of event streams, in the form of {@link #FOLLOW}.
+   */
+  private static final byte NAMES = 10;
+
+  /**
    * A flag in the operation code of a backward or filtered read. Without the flag, an older node
    * would ignore the direction and the filter.
    */
@@ -228,8 +233,21 @@ final class StreamRouter {
 
   /** Asks one of the {@link #owners} for the events after the selection's checkpoint. */
   Step follow(String owner, Selection which, int most, long bytesMax) throws IOException {
+    return step(FOLLOW, owner, which, most, bytesMax);
+  }
+
+  /**
+   * Asks one of the {@link #owners} for the event streams that begin after the selection's
+   * checkpoint.
+   */
+  Step names(String owner, Selection which, int most, long bytesMax) throws IOException {
+    return step(NAMES, owner, which, most, bytesMax);
+  }
+
+  private Step step(byte operation, String owner, Selection which, int most, long bytesMax)
+      throws IOException {
     byte[] from = Bytes.utf8(Objects.requireNonNull(which.clusterFrom()));
-    byte[] question = question(FOLLOW, bytesMax, which, most, from.length).put(from).array();
+    byte[] question = question(operation, bytesMax, which, most, from.length).put(from).array();
     questions.acquireUninterruptibly();
     try {
       ByteBuffer answer = Objects.requireNonNull(result(peers.ask(owner, question)));
@@ -377,7 +395,10 @@ final class StreamRouter {
         case APPEND, APPEND_EXTENDED -> answerAppend(question);
         case READ, READ_ALL ->
             limited(in.getLong(), answerRead(in, operation == READ_ALL, isSelective, memory));
-        case FOLLOW -> limited(in.getLong(), answerFollow(in, isSelective, memory));
+        case FOLLOW ->
+            limited(in.getLong(), answerStep(reader::pageWithDeletions, in, isSelective, memory));
+        case NAMES ->
+            limited(in.getLong(), answerStep(reader::pageOfNames, in, isSelective, memory));
         case TAIL -> limited(in.getLong(), answerTail(in, isSelective, memory));
         case END -> message(DONE, 8).putLong(reader.end()).array();
         case VERSIONS -> {
@@ -497,7 +518,8 @@ final class StreamRouter {
     }
   }
 
-  private byte[] answerFollow(ByteBuffer in, boolean isSelective, ReadMemory memory)
+  private byte[] answerStep(
+      EventReader.Pages pages, ByteBuffer in, boolean isSelective, ReadMemory memory)
       throws IOException {
     in.getLong(); // skip the request's start position: its checkpoint is used instead
     int most = in.getInt();
@@ -511,7 +533,7 @@ final class StreamRouter {
                 from.equals("$")
                     ? checkpoints.skip()
                     : checkpoints.read(
-                        rules.inCluster(from), Checkpoint.parse(from), most, limit))) {
+                        pages, rules.inCluster(from), Checkpoint.parse(from), most, limit))) {
       Step step = held.value();
       byte[] slots = step.slots().toByteArray();
       ByteBuffer head = ByteBuffer.allocate(Mark.BYTES + Integer.BYTES + slots.length);

@@ -33,6 +33,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -217,6 +218,48 @@ class EventGrpcTest {
     assertThat(next(all)).isEqualTo("1 a/1 2");
     assertThat(next(all)).isEqualTo("2 b/0 3");
     assertThat(next(one)).isEqualTo("2 b/0 3");
+  }
+
+  @Test
+  void streams_areListed_polled_andCaughtUpWith() throws Exception {
+    append("a", "1");
+    assertThat(call("ListStreams").toString()).contains("cursor: \"0\"", "streams: \"a\"");
+    assertThat(call("PollStream", "stream_id", "a", "block_millis", 0L).toString())
+        .contains("event_id: \"1\"", "data: \"1\"", "checkpoint: \"1\"");
+    assertThat(call("PollStream")).startsWith("INVALID_ARGUMENT");
+    BlockingQueue<String> events = new LinkedBlockingQueue<>();
+    await(begin(event -> events.add(event.toString()), "SubscribeToAll", "with_caught_up", true));
+    assertThat(next(events)).doesNotContain("caught_up");
+    assertThat(next(events)).contains("caught_up: true");
+    call("Delete", "stream_id", "a");
+    assertThat(call("PollAll", "from", "1", "include_deleted", true).toString())
+        .contains("deleted: true");
+    assertThat(append("a", "1")).startsWith("ALREADY_EXISTS");
+  }
+
+  private String onGroup(String method, Object... fields) {
+    return call(method, Stream.concat(Stream.of("group", "g"), Stream.of(fields)).toArray())
+        .toString();
+  }
+
+  @Test
+  void group_hasAllOperations() {
+    List.of("a", "b", "c").forEach(stream -> append(stream, "1"));
+    assertThat(onGroup("GetGroup")).contains("NOT_FOUND");
+    onGroup("CreateGroup", "timeout_millis", 600_000L, "max_deliveries", 3L);
+    assertThat(onGroup("CreateGroup")).contains("ALREADY_EXISTS");
+    assertThat(onGroup("ReadGroup", "consumer", "w", "block_millis", 0L))
+        .contains("stream_id: \"c\"", "data: \"1\"", "deliveries: 1");
+    assertThat(onGroup("ListPending")).contains("consumer: \"w\"");
+    assertThat(onGroup("Ack", "consumer", "w", "positions", List.of(2L))).contains("count: 1");
+    onGroup("Nack", "consumer", "w", "position", 0L, "park", true);
+    onGroup("Nack", "consumer", "w", "position", 1L, "park", true);
+    assertThat(call("ListGroups").toString())
+        .contains("timeout_millis: 600000", "max_deliveries: 3", "parked: 2");
+    assertThat(onGroup("ListParked", "from", 1L)).contains("\"b\"").doesNotContain("\"a\"");
+    assertThat(onGroup("DiscardParked", "positions", List.of(0L))).contains("count: 1");
+    assertThat(onGroup("ReplayParked", "all", true)).contains("count: 1");
+    assertThat(onGroup("DestroyGroup")).contains("count: 1");
   }
 
   private BlockingQueue<String> subscribe(String name, Object... fields) {

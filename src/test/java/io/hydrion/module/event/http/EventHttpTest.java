@@ -21,6 +21,7 @@ import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -106,6 +107,125 @@ class EventHttpTest {
     append("a", "\"eventId\":\"2\"");
     assertThat(append("a", "\"eventId\":\"1\",\"expectedVersion\":0"))
         .isEqualTo("201 {\"position\":0,\"version\":0}");
+  }
+
+  @Test
+  void idOfADeletedEvent_isAConflict() {
+    append("a", "\"eventId\":\"1\"");
+    http.server.client().call("EVENT.DELETE", "a");
+    assertThat(append("a", "\"eventId\":\"1\",\"expectedVersion\":0")).startsWith("409 ");
+  }
+
+  @Test
+  void json_isStoredAndReturnedAsItWasSent() {
+    for (String value :
+        List.of(
+            "{\"n\": 1.10,\r\n\"json\":[\"é\\n\"]}",
+            "[{}]",
+            "\"a\\\"\"",
+            "-1e400",
+            "0",
+            "12",
+            "true",
+            "null")) {
+      append("a", "\"json\":" + value);
+      append("a", "\"events\":[{\"json\" : " + value + " ,\"eventType\":\"t\"}]");
+      assertThat(lines("/streams/a?backward=true&count=2&format=json"))
+          .hasSize(2)
+          .allSatisfy(
+              line -> assertThat(line).endsWith("\"json\":" + value.replace("\r\n", "  ") + "}"));
+    }
+    assertThat(lines("/all").getLast()).endsWith("\"data\":\"bnVsbA==\"}");
+    assertThat(append("a", "\"json\":1,\"data\":\"\"")).startsWith("400 ");
+    assertThat(append("a", "\"json\":{1}")).startsWith("400 ");
+    assertThat(http.get("/all?format=xml")).startsWith("400 ");
+  }
+
+  @Test
+  void dataThatIsNotJson_staysInBase64() {
+    for (String data :
+        List.of(
+            "",
+            "text",
+            "1 2",
+            "1,\"deleted\":true",
+            "{",
+            "\"a",
+            "\"\n\"",
+            "\"\300\200\"",
+            "1\0",
+            "\357\273\2771",
+            "[".repeat(5000))) {
+      String field = "\"data\":\"" + Base64.getEncoder().encodeToString(Bytes.of(data)) + "\"";
+      append("a", field);
+      assertThat(lines("/all?format=json").getLast()).endsWith(field + "}");
+    }
+  }
+
+  @Test
+  void subscription_sendsJson_andSaysWhenItHasCaughtUp() throws Exception {
+    append("a", "\"json\":[1]");
+    try (BufferedReader all = subscribe("/subscribe/all?format=json&withCaughtUp=true")) {
+      assertThat(all.lines().takeWhile(line -> !line.equals("event: caughtup")))
+          .anyMatch(line -> line.endsWith("\"json\":[1]}"));
+      assertThat(all.readLine()).isEqualTo("data: {\"caughtUp\":true}");
+    }
+  }
+
+  @Test
+  void poll_waitsForAnEvent_orUntilItsClientLeaves() throws Exception {
+    assertThat(http.get("/poll/streams/a?blockMillis=1"))
+        .isEqualTo("200 {\"checkpoint\":\"0\",\"events\":[]}");
+    var poll =
+        http.http.sendAsync(
+            http.request("/poll/all?blockMillis=0&format=json").build(),
+            HttpResponse.BodyHandlers.ofString());
+    try (Socket leaving = http.getWithoutReading("/poll/streams/b?blockMillis=0", 1)) {
+      Awaitility.await().until(() -> http.info("blocked_clients") == 2);
+    }
+    Awaitility.await().until(() -> http.info("blocked_clients") == 1);
+    append("a", "\"json\":[1]");
+    assertThat(poll.join().body())
+        .contains("\"checkpoint\":\"1\"", "\"streamId\":\"a\"", "\"json\":[1]");
+    assertThat(http.get("/streams?prefix=a"))
+        .isEqualTo("200 {\"cursor\":\"0\",\"streams\":[\"a\"]}");
+    assertThat(http.get("/streams?cursor=x")).startsWith("400 ");
+    assertThat(http.get("/poll/all?block=1"))
+        .startsWith("400 ")
+        .contains("unknown fields: [block]");
+  }
+
+  @Test
+  void group_deliversParksAndReplays() {
+    append("a", "\"json\":[1]");
+    var create =
+        http.request("/groups/g").PUT(HttpRequest.BodyPublishers.ofString("{\"streamId\":\"a\"}"));
+    assertThat(http.send(create).statusCode()).isEqualTo(200);
+    assertThat(http.send(create).statusCode()).isEqualTo(409);
+    assertThat(http.get("/groups/other")).startsWith("404 ");
+    String worker = "{\"consumer\":\"w\"";
+    assertThat(http.post("/groups/g/read?format=json", worker + "}"))
+        .contains("\"json\":[1]", "\"deliveries\":1");
+    assertThat(http.post("/groups/g/nack", worker + ",\"position\":0,\"park\":true}"))
+        .isEqualTo("200 {\"count\":1}");
+    for (String unclear :
+        List.of(
+            "{}",
+            "{\"positions\":[]}",
+            "{\"all\":true,\"position\":0}",
+            "{\"all\":true,\"positions\":[0]}")) {
+      assertThat(http.post("/groups/g/discard", unclear)).startsWith("400 ");
+    }
+    assertThat(http.post("/groups/g/replay", "{\"all\":true}")).isEqualTo("200 {\"count\":1}");
+    http.post("/groups/g/read", worker + "}");
+    assertThat(http.post("/groups/g/ack", worker + ",\"positions\":[0]}"))
+        .isEqualTo("200 {\"count\":1}");
+    assertThat(http.get("/streams")).endsWith("[\"a\"]}");
+
+    http.server.client().call("ACL", "SETUSER", "default", "resetkeys", "~g", "~b*");
+    assertThat(http.post("/groups/g/read", worker + "}")).startsWith("403 ");
+    assertThat(http.get("/all?prefix=a")).startsWith("403 ");
+    assertThat(http.get("/all?prefix=b")).startsWith("200");
   }
 
   @Test

@@ -35,7 +35,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Tag("fuzz")
 class GrpcFuzzTest {
   private static final List<String> PATHS =
-      Stream.concat(
+      Stream.of(
               Stream.of(
                       "Append",
                       "AppendMany",
@@ -54,7 +54,9 @@ class GrpcFuzzTest {
                   "/grpc.health.v1.Health/Watch",
                   "/grpc.health.v1.Health/List",
                   "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
-                  "/no/such"))
+                  "/no/such"),
+              ConsumerOperation.ALL.stream().map(each -> "/eventstore.EventStore/" + each.rpc()))
+          .flatMap(paths -> paths)
           .toList();
 
   // The bits of a fuzz input's options byte. Without FRAME or COMPRESS, the body must contain its

@@ -143,6 +143,18 @@ class BlockingEventReadsTest {
   }
 
   @Test
+  void restrictedUser_readsAndListsOnlyItsPrefix() throws IOException {
+    call(admin, "ACL SETUSER u on nopass +@all ~order-*");
+    call(reader, "AUTH u any");
+    assertThat(call(reader, "EVENT.READALL PREFIX order BLOCK 0")).contains("NOPERM");
+    block("EVENT.READALL PREFIX order- BLOCK 0");
+    call(admin, "EVENT.APPEND secret x");
+    call(admin, "EVENT.APPEND order-1 x");
+    assertThat(reply(reader)).contains("order-1").doesNotContain("secret");
+    assertThat(call(reader, "EVENT.SCAN 0")).isEqualTo("[0, [order-1]]");
+  }
+
+  @Test
   void append_thatRacesWithTheRead_wakesIt() throws IOException {
     for (int i = 0; i < 300; i++) {
       reader.send(

@@ -99,6 +99,25 @@ class EventReplicationTest {
   }
 
   @Test
+  @Integration
+  void blockedRead_onAReplica_outlastsAFullSync() throws Exception {
+    Hydrion primary = start("primary");
+    Hydrion replica = start("replica");
+    append(primary, "a", 0, 1);
+    follow(replica, primary);
+    try (RawSocket reader = new RawSocket(replica.port())) {
+      reader.send("EVENT.READ", "a", "FROM", "$", "BLOCK", "0");
+      soon().until(() -> run(replica, "INFO", "clients").contains("blocked_clients:1"));
+      run(primary, "DEBUG", "CHANGE-REPL-ID");
+      run(primary, "CLIENT", "KILL", "TYPE", "replica");
+      soon().until(() -> copies(primary).equals("2"));
+      awaitLink(replica);
+      append(primary, "a", 1, 2);
+      assertThat(reader.reply(20_000)).contains("data 1");
+    }
+  }
+
+  @Test
   void replica_whosePrimaryHasNone_hasNone() throws Exception {
     Hydrion primary = start("primary");
     Hydrion replica = start("replica");

@@ -83,6 +83,23 @@ class EventSubscriptionsTest {
   }
 
   @Test
+  void caughtUp_comesOnce_afterTheExistingEvents() throws IOException {
+    for (int i = 0; i < 256; i++) {
+      append("a", "old");
+    }
+    reader.send("EVENT.SUBSCRIBE", "a", "WITHCAUGHTUP");
+    next();
+    for (int i = 0; i < 256; i++) {
+      assertThat(nextData()).isEqualTo("old");
+    }
+    assertThat(next()).asString().isEqualTo("[caughtup, a, null]");
+    for (String data : List.of("new", "newer")) {
+      append("a", data);
+      assertThat(nextData()).isEqualTo(data);
+    }
+  }
+
+  @Test
   void subscribe_fromTheEnd_getsNewOnesOnly() throws IOException {
     append("a", "old");
     reader.send("EVENT.SUBSCRIBE", "a", "FROM", "$");

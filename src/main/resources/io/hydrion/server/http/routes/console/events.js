@@ -1,14 +1,16 @@
-// The streams of the event store, and their events as they come.
+// The streams of the event store, their events as they come, and the consumer groups.
 import {call, Failure, members, serverEvents, toMap} from './api.js';
 import {decode, escaped, preview, unescaped, utf8} from './bytes.js';
 import {Content} from './content.js';
-import {ShowAll} from './dialog.js';
+import {ask, ShowAll} from './dialog.js';
 import {clock, count, counted, dateTime, duration} from './format.js';
 import {go, linkWith, pause, useEffect, useLoad, useRef, useState} from './hooks.js';
-import {Badge, Card, Empty, Facts, html, IconButton, Loaded, Page, Table} from './ui.js';
+import {Badge, Card, Empty, Facts, html, IconButton, Loaded, Page, Table, usePager} from './ui.js';
 
 const EVENTS_MAX = 200;
 const STREAMS_MAX = 500;
+const SCANS_MAX = 50;
+const PARKED_MAX = 20;
 const DATA_SHOWN = 300;
 const TEXT_PER_SECOND = 256 << 10;
 
@@ -61,31 +63,103 @@ async function tail(stream, {signal: outer, previous, publish}) {
   }
 }
 
-/** The last event of each stream, by the stream's name. */
-function lastOfEach(events) {
-  const latest = new Map(events.toSorted((a, b) => a.version - b.version).map(event => [event.stream, event]));
-  return [...latest.values()].sort((a, b) => b.time - a.time).slice(0, STREAMS_MAX).sort((a, b) => (a.stream < b.stream ? -1 : 1));
+/** A page of names. A call may find none, so this makes several. */
+async function scanStreams(prefix, from, signal) {
+  const names = [];
+  let cursor = from;
+  for (let i = 0; i < SCANS_MAX && cursor !== null && names.length < STREAMS_MAX; i++) {
+    const [next, found] = await call(['EVENT.SCAN', cursor, 'PREFIX', prefix, 'COUNT', STREAMS_MAX - names.length], {signal});
+    names.push(...found);
+    cursor = next === '0' ? null : next;
+  }
+  return {names, next: cursor};
 }
 
-/** The feed keeps the list up to date: polling would be load on the server. */
-function Streams({stream, seen}) {
-  const streams = useLoad(({signal}) => readBack(undefined, undefined, 1000, signal), []);
+/** The feed keeps a list of one page up to date: polling would be load on the server. */
+function StreamList({prefix, stream, seen}) {
+  const [cursor, pager] = usePager();
+  const page = useLoad(({signal}) => scanStreams(prefix, cursor, signal), [cursor]);
   return html`
-    <${Card} title="Recently written streams" tools=${html`<${IconButton} icon="reload" label="Read again" onClick=${streams.reload} />`}>
+    <${Loaded} from=${page} needs="+event.scan">${({names, next}) => {
+      const shown = [...new Set([...names, ...(cursor || next ? [] : seen.filter(name => name.startsWith(prefix)))])].sort();
+      return html`
+        <div class="tree">
+          <div class="row"><a href=${linkWith({stream: null})} aria-current=${stream === undefined}><b>All streams</b></a></div>
+          ${shown.map(name => html`
+            <div class="row">
+              <a href=${linkWith({stream: escaped(name)})} aria-current=${name === stream}><span class="name">${preview(name)}</span></a>
+            </div>`)}
+        </div>
+        ${pager(next, counted(shown.length, 'stream'))}`;
+    }}<//>`;
+}
+
+function Streams({prefix = '', stream, seen, onReload}) {
+  const [round, setRound] = useState(0);
+  const reload = () => {
+    onReload();
+    setRound(round + 1);
+  };
+  return html`
+    <${Card} title="Streams" tools=${html`<${IconButton} icon="reload" label="Read again" onClick=${reload} />`}>
       <div class="toolbar">
-        <input type="search" class="wide" data-main aria-label="Stream" placeholder="Open any stream by its name" onChange=${({target}) => go({stream: target.value || null})} />
+        <input type="search" class="wide" data-main aria-label="Prefix" placeholder="Names that begin with…" defaultValue=${prefix} onChange=${({target}) => go({prefix: target.value || null})} />
       </div>
-      <div class="tree">
-        <div class="row"><a href=${linkWith({stream: null})} aria-current=${stream === undefined}><b>All streams</b></a></div>
-        <${Loaded} from=${streams} needs="+event.readall allkeys">${events => lastOfEach([...events, ...seen]).map(({stream: name, version}) => html`
-          <div class="row">
-            <a href=${linkWith({stream: escaped(name)})} aria-current=${name === stream}>
-              <span class="name">${preview(name)}</span><small title="The last version">v${count(version)}</small>
-            </a>
-          </div>`)}
-        <//>
-      </div>
+      <${StreamList} key=${`${round} ${prefix}`} prefix=${unescaped(prefix)} stream=${stream} seen=${seen} />
     <//>`;
+}
+
+const streamLink = ({stream}) => html`<a href=${linkWith({stream: escaped(stream)})}>${preview(stream, 30)}</a>`;
+const showEvent = event => html`
+  <${ShowAll} title="Version ${event.version} of ${preview(event.stream, 60)}" load=${options => readWhole(event, options)} view=${details} />`;
+const numberColumn = (title, field) => ({title, kind: 'number tight', cell: row => count(row[field]), by: row => row[field]});
+
+function Parked({group: {name, parked}, onChange}) {
+  const [from, pager] = usePager();
+  const page = useLoad(({signal}) => call(['EVENT.GROUP', 'PARKED', name, 'FROM', from, 'COUNT', PARKED_MAX + 1], {signal}), [from, parked]);
+  const button = (label, subcommand, text, ...positions) => html`
+    <button disabled=${!parked} onClick=${() => ask({
+      title: `${label}?`, text, confirm: label, isDanger: subcommand === 'DISCARD', action: () => call(['EVENT.GROUP', subcommand, name, ...positions]).then(onChange),
+    })}>${label}</button>`;
+  return html`
+    <${Card} title="Parked events of ${preview(name, 60)}" tools=${button('Replay all', 'REPLAY', 'The workers get all parked events again.')}>
+      <${Loaded} from=${page} needs="+event.group|parked">${rows => html`
+        <${Table} rows=${rows.slice(0, PARKED_MAX).map(toMap)} empty=${html`<${Empty} title="No parked events">An event is parked when it keeps failing.<//>`} columns=${[
+          numberColumn('Position', 'position'),
+          {title: 'Stream', kind: 'mono', cell: streamLink},
+          numberColumn('Version', 'version'),
+          numberColumn('Deliveries', 'deliveries'),
+          {title: 'Last worker', kind: 'mono', cell: ({consumer}) => preview(consumer ?? '', 30)},
+          {title: 'Event', kind: 'tight', cell: showEvent},
+          {title: 'Actions', kind: 'tight', cell: ({position}) => [
+            button('Replay', 'REPLAY', 'The workers get this event again.', position), ' ',
+            button('Discard', 'DISCARD', 'The group gives this event up. It stays in its stream.', position),
+          ]},
+        ]} />
+        ${pager(toMap(rows[PARKED_MAX] ?? []).position ?? null, counted(parked, 'event'))}`}
+      <//>
+    <//>`;
+}
+
+/** Hidden if there are no groups. A sharded cluster, which has none, is asked only once. */
+function Groups({selected}) {
+  const list = useLoad(({signal, previous}) => (previous === null ? null : call(['EVENT.GROUP', 'LIST'], {signal})
+    .then(all => all.map(toMap), error => (error.code === 'ERR' ? null : Promise.reject(error)))), [], 2000);
+  const group = list.data?.find(({name}) => escaped(name) === selected);
+  return (list.data?.length > 0 || list.error) && html`
+    <${Card} title="Consumer groups">
+      <${Loaded} from=${list} needs="+event.group|list">${groups => html`
+        <${Table} rows=${groups} columns=${[
+          {title: 'Group', kind: 'mono', cell: ({name}) => html`<a href=${linkWith({group: name === group?.name ? null : escaped(name)})}>${preview(name, 60)}</a>`},
+          {title: 'Streams', kind: 'mono', cell: row => (row.stream ? streamLink(row) : `${preview(row.prefix ?? '', 30)}*`)},
+          numberColumn('Lag', 'lag'),
+          numberColumn('Pending', 'pending'),
+          {...numberColumn('Parked', 'parked'), cell: ({parked}) => (parked ? html`<${Badge} tone="bad">${count(parked)}<//>` : '0')},
+          numberColumn('Acknowledged', 'acknowledged'),
+        ]} />`}
+      <//>
+    <//>
+    ${group && html`<${Parked} key=${group.name} group=${group} onChange=${list.reload} />`}`;
 }
 
 /** Asks again only if the feed has had a new event. */
@@ -117,13 +191,13 @@ function Feed({stream, onEvents}) {
       <${Loaded} from=${feed} needs=${stream === undefined ? '+event.readall +event.subscribeall allkeys' : '+event.read +event.subscribe'}>${({events}) => html`
         <${Table} rows=${events} empty=${html`<${Empty} title="No events">Events that EVENT.APPEND adds appear here at once.<//>`} columns=${[
           {title: 'Time', kind: 'tight', cell: ({time}) => (isToday(time) ? clock(time) : dateTime(time))},
-          ...(stream === undefined ? [{title: 'Stream', kind: 'mono tight', cell: event => html`<a href=${linkWith({stream: escaped(event.stream)})}>${preview(event.stream, 30)}</a>`}] : []),
+          ...(stream === undefined ? [{title: 'Stream', kind: 'mono tight', cell: streamLink}] : []),
           {title: 'Version', kind: 'number tight', cell: ({version}) => count(version)},
           {title: 'Type', kind: 'tight', cell: ({type}) => type && html`<${Badge}>${preview(type, 30)}<//>`},
           {title: 'Data', kind: 'mono fill', cell: event => html`
             <div>
               <span>${event.data}<small>${[event.id && `ID ${event.id}`, event.metadata].filter(Boolean).join(' · ')}</small></span>
-              <${ShowAll} title="Version ${event.version} of ${preview(event.stream, 60)}" load=${options => readWhole(event, options)} view=${details} />
+              ${showEvent(event)}
             </div>`},
         ]} />`}
       <//>
@@ -133,11 +207,13 @@ function Feed({stream, onEvents}) {
 export function Events({route}) {
   const stream = route.stream === undefined ? undefined : unescaped(route.stream);
   const [seen, setSeen] = useState([]);
-  const onEvents = events => setSeen(older => lastOfEach([...older, ...events]));
+  const onEvents = events => setSeen(older => [...new Set([...events.map(event => event.stream), ...older])].slice(0, STREAMS_MAX));
   return html`
     <${Page} title="Events" about="The streams of the event store, newest events first.">
+      <${Groups} selected=${route.group} />
       <div class="split narrow">
-        <${Streams} stream=${stream} seen=${seen} /><${Feed} key=${`${stream === undefined}${stream}`} stream=${stream} onEvents=${onEvents} />
+        <${Streams} prefix=${route.prefix} stream=${stream} seen=${seen} onReload=${() => setSeen([])} />
+        <${Feed} key=${`${stream === undefined}${stream}`} stream=${stream} onEvents=${onEvents} />
       </div>
     <//>`;
 }
