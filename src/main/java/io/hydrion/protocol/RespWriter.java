@@ -169,6 +169,7 @@ public final class RespWriter {
       length = other.length;
     } else {
       raw(other.buffer, 0, other.length);
+      other.buffer = BufferPool.release(other.buffer);
     }
   }
 
@@ -389,7 +390,11 @@ public final class RespWriter {
   }
 
   private byte @Nullable [] tryTake(int size, long most) {
-    byte[] idle = size > KEPT_MAX ? BufferPool.reuse(size, Math.min(2L * size, most)) : null;
+    // A query's reply has a writer of its own, whose buffer returns to the pool in moveFrom.
+    byte[] idle =
+        size > KEPT_MAX || budget != Budget.NONE
+            ? BufferPool.reuse(size, Math.min(2L * size, most))
+            : null;
     return idle != null ? idle : Heap.tryBytes(size);
   }
 

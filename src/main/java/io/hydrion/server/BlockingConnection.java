@@ -45,7 +45,7 @@ public final class BlockingConnection {
   /** The estimated memory of TLS, including a partly received record. */
   private static final int TLS_BYTES = 48 * 1024;
 
-  /** How long a client has to take its last error before the connection closes. */
+  /** How long a refused client has to take its error before the connection closes. */
   private static final long LINGER_MILLIS = 2000;
 
   /** How often a thread that waits for a command checks whether its reply is still wanted. */
@@ -87,7 +87,7 @@ public final class BlockingConnection {
     refusal = backend.admission().admit(from.remote(), from.isLoopback(), begin);
     if (commands == null) {
       session = new Session(0, output, from, 0);
-      closeSoon();
+      channel.eventLoop().schedule(() -> channel.close(), LINGER_MILLIS, TimeUnit.MILLISECONDS);
     } else {
       session = commands.session();
       commands.limitReplies(REPLY_BYTES_MAX);
@@ -110,8 +110,7 @@ public final class BlockingConnection {
     try {
       reportMemory();
       port.handler().accept(this);
-      closeSoon();
-      socket.drain();
+
     } catch (UncheckedIOException | RejectedExecutionException e) {
       // The client has left or was closed, or the server has shut down.
     } catch (RuntimeException | Error e) {
@@ -119,14 +118,6 @@ public final class BlockingConnection {
     } finally {
       end();
     }
-  }
-
-  private void closeSoon() {
-    var timer =
-        channel.eventLoop().schedule(() -> channel.close(), LINGER_MILLIS, TimeUnit.MILLISECONDS);
-    channel
-        .eventLoop()
-        .execute(() -> channel.closeFuture().addListener(closed -> timer.cancel(false)));
   }
 
   private void end() {
@@ -184,13 +175,9 @@ public final class BlockingConnection {
     session.activity().setActive(context.clock().millis());
   }
 
-  /**
-   * Waits until the client has taken the previous bytes, and starts sending these. They must not
-   * change afterwards.
-   */
+  /** Sends bytes, and waits until the kernel has taken them. */
   public void write(byte[] bytes, int offset, int length) {
     socket.write(bytes, offset, length);
-    reportMemory();
   }
 
   /** Whether clients must use TLS, which is so if the server has a {@code tls-port}. */

@@ -46,9 +46,8 @@ final class BlockingSocket extends ChannelInboundHandlerAdapter {
   private volatile boolean hasEndedInput;
   private volatile int unsentBytes;
 
-  // The following fields belong to the virtual thread.
+  /** The chunk that the thread is reading. */
   private ByteBuffer chunk = ByteBuffer.allocate(0);
-  private Future<?> lastWrite = CompletableFuture.completedFuture(null);
 
   /**
    * @param onInput runs on the event loop whenever {@link #unreadBytes} has grown
@@ -133,12 +132,10 @@ final class BlockingSocket extends ChannelInboundHandlerAdapter {
     }
   }
 
-  /** Waits for the previous write, and starts the next. The bytes must not change afterwards. */
+  /** Sends bytes, and waits until the kernel has taken them. */
   void write(byte[] bytes, int offset, int length) {
-    drain();
     unsentBytes = length;
     CompletableFuture<@Nullable Void> sent = new CompletableFuture<>();
-    lastWrite = sent;
     ChannelFutureListener listener =
         result -> {
           unsentBytes = 0;
@@ -155,11 +152,7 @@ final class BlockingSocket extends ChannelInboundHandlerAdapter {
                 channel
                     .writeAndFlush(Unpooled.wrappedBuffer(bytes, offset, length))
                     .addListener(listener));
-  }
-
-  /** Waits until the kernel has taken all output. */
-  void drain() {
-    await(lastWrite);
+    await(sent);
   }
 
   /**

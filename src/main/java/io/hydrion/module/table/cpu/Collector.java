@@ -2,6 +2,7 @@ package io.hydrion.module.table.cpu;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.memory.Budget;
+import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.plan.Field;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,8 +20,14 @@ final class Collector implements Stage.Factory {
   private final long wanted;
   private final AtomicLong collected = new AtomicLong();
 
+  /** The rows of each morsel. A chunk has about a batch, so that its arrays seldom have to grow. */
   @GuardedBy("this")
-  private final TreeMap<Integer, DataChunk> chunks = new TreeMap<>();
+  private final TreeMap<Integer, MorselRows> morsels = new TreeMap<>();
+
+  private static final class MorselRows {
+    final List<DataChunk> chunks = new ArrayList<>();
+    long size;
+  }
 
   /**
    * Creates a collector.
@@ -40,19 +47,23 @@ final class Collector implements Stage.Factory {
   @Override
   public Stage create(QueryWorker worker) {
     return batch -> {
-      DataChunk chunk;
+      MorselRows rows;
       synchronized (this) {
-        chunk = chunks.computeIfAbsent(worker.morsel, morsel -> new DataChunk(fields, memory));
+        rows = morsels.computeIfAbsent(worker.morsel, morsel -> new MorselRows());
       }
-      if (chunk.size() < wanted) {
-        chunk.append(batch);
+      if (rows.size < wanted) {
+        if (rows.chunks.isEmpty() || rows.chunks.getLast().size() >= Scratch.ROWS) {
+          rows.chunks.add(new DataChunk(fields, memory));
+        }
+        rows.chunks.getLast().append(batch);
+        rows.size += batch.size();
         collected.addAndGet(batch.size());
       }
     };
   }
 
   synchronized List<DataChunk> chunks() {
-    return new ArrayList<>(chunks.values());
+    return morsels.values().stream().flatMap(rows -> rows.chunks.stream()).toList();
   }
 
   Result result() {

@@ -1,6 +1,7 @@
 package io.hydrion.module.table.format;
 
 import io.hydrion.memory.Budget;
+import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.cpu.Result;
@@ -20,7 +21,7 @@ import java.util.List;
  * Writes rows as DataRow messages of PostgreSQL's protocol, with values of the types that {@link
  * io.hydrion.module.table.data.PostgresType#of} gives. Not thread-safe.
  */
-public final class PostgresWriter {
+public final class PostgresWriter implements AutoCloseable {
   /**
    * Binary dates and timestamps count from 2000-01-01, which is this many days after 1970-01-01.
    */
@@ -38,6 +39,7 @@ public final class PostgresWriter {
 
   private final boolean[] isBinary;
   private final Budget budget;
+  private final StringBuilder floatText = new StringBuilder();
   private ByteBuffer out = ByteBuffer.allocate(0);
 
   /**
@@ -119,8 +121,21 @@ public final class PostgresWriter {
       int capacity =
           (int) Math.clamp(2L * out.capacity(), Math.max(1024, needed), BUFFER_BYTES_MAX);
       budget.reserve(capacity - out.capacity());
-      out = ByteBuffer.wrap(Heap.newBytes(capacity)).put(out.flip());
+      byte[] old = out.array();
+      byte[] idle = BufferPool.reuse(capacity);
+      out =
+          ByteBuffer.wrap(idle == null ? Heap.newBytes(capacity) : idle)
+              .slice(0, capacity)
+              .put(out.flip());
+      BufferPool.release(old);
     }
+  }
+
+  /** Gives up the buffer. */
+  @Override
+  public void close() {
+    budget.release(out.capacity());
+    BufferPool.release(out.array());
   }
 
   // ---- binary values
@@ -173,8 +188,8 @@ public final class PostgresWriter {
     switch (column.type().kind()) {
       case BOOL -> put(column.longs()[row] == 0 ? 'f' : 't');
       case I32, I64 -> writeInteger(column.longs()[row]);
-      case F32 -> writeFloat(Float.toString((float) column.doubles()[row]), 6);
-      case F64 -> writeFloat(Double.toString(column.doubles()[row]), 15);
+      case F32 -> writeFloat(floatText.append((float) column.doubles()[row]), 6);
+      case F64 -> writeFloat(floatText.append(column.doubles()[row]), 15);
       case DECIMAL -> writeDecimal(column.longs()[row], column.type().scale());
       case DATE -> writeDate(column.longs()[row]);
       case TIMESTAMP -> writeTimestamp(column.longs()[row]);
@@ -192,6 +207,11 @@ public final class PostgresWriter {
     out.position(Bytes.putDecimal(out.array(), out.position(), value));
   }
 
+  private PostgresWriter putTwoDigits(int value) {
+    out.putShort((short) (('0' + value / 10) << 8 | ('0' + value % 10)));
+    return this;
+  }
+
   private void writePadded(long value, int digits) {
     byte[] bytes = out.array();
     int start = out.position();
@@ -204,16 +224,25 @@ public final class PostgresWriter {
 
   /**
    * Rewrites Java's text of a number in PostgreSQL's style, which has an exponent only if that is
-   * below -4 or at least {@code exponentMin}.
+   * below -4 or at least {@code exponentMin}. Clears the text.
    */
-  private void writeFloat(String text, int exponentMin) {
-    int mark = text.indexOf('E');
-    int point = text.indexOf('.');
-    if (mark < 0 && point <= exponentMin) {
-      out.put(Bytes.of(text), 0, text.endsWith(".0") ? point : text.length());
-      return;
+  private void writeFloat(StringBuilder text, int exponentMin) {
+    int point = text.indexOf(".");
+    if (point > exponentMin || text.indexOf("E") >= 0) {
+      writeScaled(new BigDecimal(text.toString()).stripTrailingZeros(), exponentMin);
+    } else {
+      int length = text.charAt(text.length() - 1) == '0' ? point : text.length(); // drops ".0"
+      byte[] bytes = out.array();
+      int start = out.position();
+      for (int i = 0; i < length; i++) {
+        bytes[start + i] = (byte) text.charAt(i);
+      }
+      out.position(start + length);
     }
-    BigDecimal number = new BigDecimal(text).stripTrailingZeros();
+    text.setLength(0);
+  }
+
+  private void writeScaled(BigDecimal number, int exponentMin) {
     int exponent = number.precision() - number.scale() - 1;
     if (exponent >= -4 && exponent < exponentMin) {
       out.put(Bytes.of(number.toPlainString()));
@@ -236,17 +265,17 @@ public final class PostgresWriter {
 
   private void writeDate(long day) {
     LocalDate date = LocalDate.ofEpochDay(day);
-    writePadded(date.getYear(), 4);
-    put('-').writePadded(date.getMonthValue(), 2);
-    put('-').writePadded(date.getDayOfMonth(), 2);
+    putTwoDigits(date.getYear() / 100).putTwoDigits(date.getYear() % 100);
+    put('-').putTwoDigits(date.getMonthValue());
+    put('-').putTwoDigits(date.getDayOfMonth());
   }
 
   private void writeTimestamp(long micros) {
     writeDate(Math.floorDiv(micros, Times.DAY_MICROS));
-    long seconds = Math.floorMod(micros, Times.DAY_MICROS) / 1_000_000;
-    put(' ').writePadded(seconds / 3600, 2);
-    put(':').writePadded(seconds / 60 % 60, 2);
-    put(':').writePadded(seconds % 60, 2);
+    int seconds = (int) (Math.floorMod(micros, Times.DAY_MICROS) / 1_000_000);
+    put(' ').putTwoDigits(seconds / 3600);
+    put(':').putTwoDigits(seconds / 60 % 60);
+    put(':').putTwoDigits(seconds % 60);
     int fraction = Math.floorMod(micros, 1_000_000);
     if (fraction > 0) {
       int digits = 6;
@@ -255,7 +284,7 @@ public final class PostgresWriter {
       }
       put('.').writePadded(fraction, digits);
     }
-    put('+').writePadded(0, 2);
+    put('+').putTwoDigits(0);
   }
 
   private void writeHex(StringPool pool, int entry) {

@@ -89,6 +89,8 @@ record CopyFormat(
   /** Converts DataRow messages with text values into CopyData messages. */
   void encode(ByteBuffer rows, ByteBuffer out) {
     byte[] nullBytes = Bytes.of(nullText);
+    boolean[] isSpecial = new boolean[256];
+    (CONTROLS + delimiter + quote + '\\').chars().forEach(c -> isSpecial[c] = true);
     while (rows.hasRemaining()) {
       int start = out.put((byte) 'd').position();
       out.putInt(0);
@@ -99,18 +101,29 @@ record CopyFormat(
         if (length < 0) {
           out.put(nullBytes);
         } else {
-          String value = Bytes.string(rows.array(), rows.arrayOffset() + rows.position(), length);
+          int from = rows.arrayOffset() + rows.position();
           rows.position(rows.position() + length);
-          if (isCsv) {
-            encodeCsv(value, out);
+          if (length != nullBytes.length && isPlain(rows.array(), from, length, isSpecial)) {
+            out.put(rows.array(), from, length);
+          } else if (isCsv) {
+            encodeCsv(Bytes.string(rows.array(), from, length), out);
           } else {
-            encodeText(value, out);
+            encodeText(Bytes.string(rows.array(), from, length), out);
           }
         }
         out.put((byte) (left > 1 ? delimiter : '\n'));
       }
       out.putInt(start, out.position() - start);
     }
+  }
+
+  private static boolean isPlain(byte[] bytes, int from, int length, boolean[] isSpecial) {
+    for (int i = from; i < from + length; i++) {
+      if (isSpecial[bytes[i] & 0xff]) {
+        return false;
+      }
+    }
+    return true;
   }
 
   private void encodeCsv(String value, ByteBuffer out) {

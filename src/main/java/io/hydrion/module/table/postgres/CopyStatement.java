@@ -30,6 +30,7 @@ final class CopyStatement {
   private final String text;
   private final SqlLexer in;
   private final BlockingConnection.Scope memory;
+  private ByteBuffer out = ByteBuffer.allocate(0);
 
   /**
    * @param in has read the word COPY of the text
@@ -114,9 +115,11 @@ final class CopyStatement {
     if (bytes > 1 << 30) {
       throw new PostgresException(LIMIT_EXCEEDED, "a row is too large for COPY");
     }
-    reserve(2 * bytes);
-    ByteBuffer out = ByteBuffer.wrap(Heap.newBytes((int) bytes));
-    format.encode(rows, out);
+    if (bytes > out.capacity()) {
+      reserve(2 * bytes);
+      out = ByteBuffer.wrap(Heap.newBytes((int) bytes));
+    }
+    format.encode(rows, out.clear());
     channel.write(out.flip());
   }
 

@@ -87,7 +87,7 @@ final class MessageChannel {
     }
   }
 
-  /** Writes whole messages that are encoded already. They must not change afterwards. */
+  /** Writes whole messages that are encoded already. */
   void write(ByteBuffer messages) {
     if (buffer.writerIndex() + messages.remaining() < BUFFER_BYTES) {
       buffer.writeBytes(messages);

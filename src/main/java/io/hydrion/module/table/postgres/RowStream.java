@@ -1,5 +1,6 @@
 package io.hydrion.module.table.postgres;
 
+import io.hydrion.memory.BufferPool;
 import io.hydrion.server.BlockingConnection;
 import io.hydrion.util.Bytes;
 import io.netty.buffer.ByteBuf;
@@ -70,7 +71,10 @@ final class RowStream implements AutoCloseable {
     return out.nioBuffer();
   }
 
-  /** Passes on up to {@code rowsMax} rows, many at a time, and returns their number. */
+  /**
+   * Passes on up to {@code rowsMax} rows, many at a time, and returns their number. A buffer is
+   * valid only during the call.
+   */
   long read(long rowsMax, Consumer<ByteBuffer> to) {
     long rows = 0;
     while (rows < rowsMax && (page.hasRemaining() || nextPage())) {
@@ -96,6 +100,7 @@ final class RowStream implements AutoCloseable {
 
   private void hold(ByteBuffer next) {
     client.count(next.array().length - page.array().length);
+    BufferPool.release(page.array());
     page = next;
   }
 

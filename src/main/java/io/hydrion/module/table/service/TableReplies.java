@@ -20,8 +20,11 @@ import java.util.List;
 
 /** Writes query results as RESP replies. Runs on the query's own thread. */
 final class TableReplies {
-  /** A cursor's page in the format POSTGRES ends with the row that reaches this size. */
-  private static final int PAGE_BYTES = 500 * 1024;
+  /**
+   * A cursor's page in the format POSTGRES ends with the row that reaches this size. Larger pages
+   * were slower, since G1 treats arrays of 512 KB as humongous.
+   */
+  private static final int PAGE_BYTES = 240 * 1024;
 
   private TableReplies() {}
 
@@ -68,14 +71,13 @@ final class TableReplies {
       Encoding encoding,
       Budget budget,
       RespWriter out) {
-    Budget buffer = budget.child();
-    PostgresWriter writer =
-        new PostgresWriter(encoding.columnFormats, result.fields().size(), buffer);
-    long rows = writer.write(result, from, rowsMax, bytesMax);
-    head(result.fields(), out);
-    out.bulk(writer.bytes(), 0, writer.length());
-    buffer.releaseAll();
-    return rows;
+    try (PostgresWriter writer =
+        new PostgresWriter(encoding.columnFormats, result.fields().size(), budget)) {
+      long rows = writer.write(result, from, rowsMax, bytesMax);
+      head(result.fields(), out);
+      out.bulk(writer.bytes(), 0, writer.length());
+      return rows;
+    }
   }
 
   /** Writes a query result's column names and values as a reply in the given format. */
