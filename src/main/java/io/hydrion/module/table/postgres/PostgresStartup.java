@@ -135,8 +135,10 @@ record PostgresStartup(
     User user = users.find(aclName);
     if (client.logInByCertificate(aclName)) {
       return;
-    } else if (user == null && !users.needLogin()) {
-      // Clients send the name of the operating system's user unless they are given another.
+    } else if (user == null && !users.needLogin() && users.all().size() == 1) {
+      // Clients send the name of the operating system's user unless they are given another. Once
+      // there are other users, an unknown name may be a mistyped or deleted one, which must not
+      // gain rights.
       client.session().auth().login(users.defaultUser());
       return;
     }

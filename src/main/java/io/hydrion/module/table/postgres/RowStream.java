@@ -17,6 +17,9 @@ final class RowStream implements AutoCloseable {
     /** Returns the next page, or null at the end. */
     @Nullable ByteBuffer next();
 
+    /** Fails if the client may no longer see the rows. */
+    default void checkAccess() {}
+
     /** Gives up the remaining pages. */
     default void close() {}
   }
@@ -78,6 +81,7 @@ final class RowStream implements AutoCloseable {
   long read(long rowsMax, Consumer<ByteBuffer> to) {
     long rows = 0;
     while (rows < rowsMax && (page.hasRemaining() || nextPage())) {
+      pages.checkAccess();
       int start = page.position();
       int end = start;
       for (; rows < rowsMax && end < page.limit(); rows++) {

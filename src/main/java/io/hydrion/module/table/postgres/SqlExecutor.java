@@ -10,9 +10,9 @@ import io.hydrion.memory.OwnedBytes;
 import io.hydrion.module.table.catalog.CatalogCall;
 import io.hydrion.module.table.catalog.CatalogType;
 import io.hydrion.module.table.data.Type;
-import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.security.acl.AclRules;
 import io.hydrion.server.BlockingConnection;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
@@ -126,12 +126,6 @@ final class SqlExecutor {
       Collections.addAll(command, options);
       Collections.addAll(command, "TIMEOUT", settings.timeoutMillis());
       return call(encode(command), isChange);
-    } catch (PostgresException e) {
-      if (!Errors.NO_SUCH_KEY.equals("ERR " + e.getMessage())) {
-        throw e;
-      }
-      throw new PostgresException(
-          e.state(), "relation \"" + String.join("\" or \"", keys) + "\" does not exist");
     }
   }
 
@@ -191,6 +185,7 @@ final class SqlExecutor {
       return queryCatalog(statement, values, formats);
     }
     List<String> keys = keys(statement);
+    CursorPages cursor = new CursorPages(keys.isEmpty() ? null : keys.getFirst());
     List<?> reply =
         list(
             sql(
@@ -203,7 +198,6 @@ final class SqlExecutor {
                 "WITHCURSOR",
                 "COUNT",
                 PAGE_ROWS));
-    CursorPages cursor = new CursorPages(keys.isEmpty() ? null : keys.getFirst());
     return new RowStream(
         client, columns(list(reply.getFirst())), formats, cursor.take(reply), cursor);
   }
@@ -211,11 +205,29 @@ final class SqlExecutor {
   /** Reads the pages of a cursor on the node that has run the query. */
   private final class CursorPages implements RowStream.Pages {
     private final @Nullable String key;
+    private final AclRules rulesAtStart = rules();
     private long id;
     private boolean hasFailed;
 
     CursorPages(@Nullable String key) {
       this.key = key;
+    }
+
+    private AclRules rules() {
+      return requireNonNull(client.session().auth().account()).rules();
+    }
+
+    /**
+     * The rows may come from any keys, so each change of a restricted user's permissions counts.
+     */
+    @Override
+    public void checkAccess() {
+      if (client.session().isLimited()
+          && !rules().permissions().equals(rulesAtStart.permissions())) {
+        throw new PostgresException(
+            PostgresException.NO_PERMISSION,
+            "the user's permissions have changed: run the query again");
+      }
     }
 
     ByteBuffer take(List<?> reply) {
@@ -241,7 +253,7 @@ final class SqlExecutor {
         hasFailed = false;
         return take(list(reply));
       } catch (PostgresException e) {
-        throw e.getMessage().startsWith("there is no cursor") ? lost() : e;
+        throw e.state().equals(UNKNOWN_CURSOR) ? lost() : e;
       }
     }
 

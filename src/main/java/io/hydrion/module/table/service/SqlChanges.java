@@ -11,8 +11,6 @@ import io.hydrion.module.table.service.TableChanges.Built;
 import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.SqlChange;
 import io.hydrion.module.table.sql.text.SqlChange.IfExists;
-import io.hydrion.protocol.CommandError;
-import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import java.util.ArrayList;
@@ -182,7 +180,7 @@ final class SqlChanges {
     } else if (drop.mayBeMissing()) {
       out.nil();
     } else {
-      throw new CommandError(Errors.NO_SUCH_KEY);
+      throw TableAccess.missing(request, FIRST);
     }
   }
 }

@@ -1,8 +1,11 @@
 package io.hydrion.module.table.service;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.session.DatabaseKey;
+import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.protocol.CommandError;
@@ -77,6 +80,19 @@ public final class TableAccess {
     }
   }
 
+  /**
+   * Returns the error for a key that does not exist. It names the key if the command can have
+   * several.
+   */
+  static CommandError missing(Request request, int key) {
+    return request.command().hasOneKey()
+        ? new CommandError(Errors.NO_SUCH_KEY)
+        : error(
+            SqlState.UNDEFINED_TABLE.error(
+                "relation \"%s\" does not exist",
+                new String(Bytes.of(request.text(key, Schema.NAME_MAX)), UTF_8)));
+  }
+
   /** The table at an existing key. */
   static TableValue table(Request request, Entry entry) {
     if (entry.isObject()
@@ -91,7 +107,7 @@ public final class TableAccess {
     Entry entry = request.key(key);
     if (!request.db().read(entry)) {
       refuseView(request, key);
-      throw new CommandError(Errors.NO_SUCH_KEY);
+      throw missing(request, key);
     }
     return table(request, entry);
   }

@@ -88,7 +88,7 @@ final class TableChanges {
     Entry entry = request.key(keyOf(request));
     if (!request.db().write(entry)) {
       TableAccess.refuseView(request, keyOf(request));
-      throw new CommandError(Errors.NO_SUCH_KEY);
+      throw TableAccess.missing(request, keyOf(request));
     }
     return TableAccess.table(request, entry);
   }

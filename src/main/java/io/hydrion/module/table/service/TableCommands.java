@@ -20,6 +20,7 @@ import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.cpu.Result;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.gpu.GpuEngine;
 import io.hydrion.module.table.plan.Explain;
@@ -538,7 +539,7 @@ public final class TableCommands {
     Cursors.Taken<TableCursor> taken =
         tables.runner.cursors().take(owner, id, request.session().auth().user(), TableCursor.class);
     if (taken == null) {
-      throw TableException.invalid("there is no cursor %d", id);
+      throw SqlState.INVALID_CURSOR_NAME.error("there is no cursor %d", id);
     }
     return taken;
   }

@@ -75,6 +75,7 @@ final class TableReplies {
         new PostgresWriter(encoding.columnFormats, result.fields().size(), budget)) {
       long rows = writer.write(result, from, rowsMax, bytesMax);
       head(result.fields(), out);
+      out.reserve(writer.length() + 64L); // with space for a cursor's ID
       out.bulk(writer.bytes(), 0, writer.length());
       return rows;
     }

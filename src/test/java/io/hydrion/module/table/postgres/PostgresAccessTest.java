@@ -147,6 +147,12 @@ class PostgresAccessTest extends PostgresFixture {
       command("ACL", "SETUSER", "reader", "~secret*");
       assertThat(reader.query("SELECT * FROM open_view, open_live"))
           .isEqualTo("T [42, 42] <SELECT 1> ZI");
+      assertThat(reader.query("DECLARE c CURSOR WITH HOLD FOR SELECT * FROM open_live"))
+          .isEqualTo("<DECLARE CURSOR> ZI");
+      command("ACL", "SETUSER", "reader", "resetkeys");
+      assertThat(reader.query("FETCH c")).isEqualTo("T E42501 ZI");
+      assertThat(answersTo(startup("mistyped", ""), message('p', "any")))
+          .isEqualTo("R3 E28P01 closed");
       command("ACL", "DELUSER", "reader");
       assertThat(reader.answers()).isEqualTo("closed");
     }

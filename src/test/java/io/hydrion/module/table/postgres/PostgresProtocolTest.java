@@ -55,7 +55,8 @@ class PostgresProtocolTest extends PostgresFixture {
     check("DELETE FROM t WHERE n = 1; SELECT x FROM t; DROP TABLE t", "<DELETE 1> E42703 ZI");
     assertThat(client.lastError).contains("the earlier changes remain");
     check("SELECT * FROM t", "T [2, null] [3, ] <SELECT 2> ZI");
-    check("SELECT * FROM missing", "E42P01 ZI");
+    check("SELECT * FROM t, missing", "E42P01 ZI");
+    assertThat(client.lastError).contains("relation \"missing\" does not exist");
     check("CREATE TABLE t (n int)", "E42P07 ZI");
     check("SELECT 'open", "E42601 ZI");
     assertThat(client.send('Q', new byte[] {-1, 0}).answers()).isEqualTo("E22021 ZI");
@@ -209,6 +210,20 @@ class PostgresProtocolTest extends PostgresFixture {
     await()
         .atMost(AWAIT_TIMEOUT)
         .until(() -> context.budget().work().reservedBytes(MemoryBudget.Part.QUERIES) == 0);
+  }
+
+  @Test
+  @Integration
+  void fullServer_stillStreamsAMillionRows() throws IOException {
+    check("CREATE TABLE big AS SELECT * FROM generate_series(1, 1000000)", "<SELECT 1000000> ZI");
+    command("CONFIG", "SET", "maxmemory", "1");
+    check("INSERT INTO t VALUES (4, 'b')", "E53200 ZI");
+    assertThat(client.send('Q', "SELECT * FROM big").next()).isEqualTo("T");
+    int rows = 0;
+    while (client.next().equals("[" + (rows + 1) + "]")) {
+      rows++;
+    }
+    assertThat(rows).isEqualTo(1_000_000);
   }
 
   @Test

@@ -84,7 +84,8 @@ class SqlChangesTest extends StoreServers {
     assertThat(sql("u", "CREATE OR REPLACE TABLE u AS SELECT s || s AS s FROM u")).isEqualTo("1");
     assertThat(sql("u", "TABLE u")).isEqualTo("[[aa]]");
     assertThat(sql("u", "DROP TABLE u")).isEqualTo("OK");
-    assertThat(sql("u", "DROP TABLE u")).isEqualTo("-ERR no such key");
+    assertThat(sql("u", "DROP TABLE u"))
+        .isEqualTo("-ERR relation \"u\" does not exist (SQLSTATE 42P01)");
     assertThat(sql("u", "DROP TABLE IF EXISTS u")).isEqualTo("null");
 
     check(client, "SET u text", "OK");

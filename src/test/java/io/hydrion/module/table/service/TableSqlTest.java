@@ -101,7 +101,12 @@ class TableSqlTest extends CommandTest {
         "sales:24",
         "towns",
         "x");
-    check("-ERR no such key", "TABLE.SQL", "1", "none", "SELECT 1");
+    check(
+        "-ERR relation \"none\" does not exist (SQLSTATE 42P01)",
+        "TABLE.SQL",
+        "1",
+        "none",
+        "SELECT 1");
   }
 
   @Test
@@ -167,7 +172,7 @@ class TableSqlTest extends CommandTest {
     try (HydrionClient reader = server.newClient()) {
       reader.call("AUTH", "reader", "secret");
       assertThat(run(reader, "TABLE.CURSOR", "READ", "towns", "1"))
-          .isEqualTo("-ERR there is no cursor 1");
+          .isEqualTo("-ERR there is no cursor 1 (SQLSTATE 34000)");
       assertThat(run(reader, "TABLE.SQL_RO", "1", "towns", "TABLE towns"))
           .isInstanceOf(List.class)
           .isEqualTo(run(reader, "TABLE.QUERY_RO", "1", "towns"));

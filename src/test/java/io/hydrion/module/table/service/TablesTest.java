@@ -348,9 +348,9 @@ class TablesTest extends CommandTest {
     Object first = list(head, types, list(list(1L), list(2L)));
     check(list(first, 1L), query);
     run("DEL", "sales");
-    check("-ERR there is no cursor 1", "TABLE.CURSOR", "READ", "other", "1");
+    check("-ERR there is no cursor 1 (SQLSTATE 34000)", "TABLE.CURSOR", "READ", "other", "1");
     check(list(list(head, types, list(list(3L))), 0L), "TABLE.CURSOR", "READ", "sales", "1");
-    check("-ERR there is no cursor 1", "TABLE.CURSOR", "READ", "sales", "1");
+    check("-ERR there is no cursor 1 (SQLSTATE 34000)", "TABLE.CURSOR", "READ", "sales", "1");
     createSales();
     check(list(first, 2L), query);
     check(
@@ -358,10 +358,10 @@ class TablesTest extends CommandTest {
         "TABLE.CURSOR READ sales 2 COUNT 1".split(" "));
     check(list(first, 3L), query);
     check("OK", "TABLE.CURSOR", "DEL", "sales", "3");
-    check("-ERR there is no cursor 3", "TABLE.CURSOR", "DEL", "sales", "3");
+    check("-ERR there is no cursor 3 (SQLSTATE 34000)", "TABLE.CURSOR", "DEL", "sales", "3");
     check(list(first, 4L), query);
     clock.advanceMillis(300_000);
-    check("-ERR there is no cursor 4", "TABLE.CURSOR", "READ", "sales", "4");
+    check("-ERR there is no cursor 4 (SQLSTATE 34000)", "TABLE.CURSOR", "READ", "sales", "4");
   }
 
   @Test
@@ -468,7 +468,7 @@ class TablesTest extends CommandTest {
     check(before, "TABLE.QUERY", "1", "sales", "SORTBY", "1", "id");
     check(1000L, "TTL", "sales");
     check(1L, "DEL", "sales");
-    check("-ERR no such key", "TABLE.QUERY", "1", "sales");
+    check("-ERR relation \"sales\" does not exist (SQLSTATE 42P01)", "TABLE.QUERY", "1", "sales");
     createSales();
     check(three, "rows", "sales");
   }
