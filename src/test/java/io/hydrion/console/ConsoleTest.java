@@ -486,6 +486,13 @@ class ConsoleTest extends ConsoleFixture {
     browser.type("SQL", "DELETE FROM sales WHERE city IN (SELECT city FROM \"my towns\")");
     browser.click("Run");
     browser.sees("Done: 3 rows.");
+
+    browser.type("SQL", "CREATE VIEW v AS SELECT COUNT(*) AS remaining FROM sales");
+    browser.click("Run");
+    browser.sees("Done.");
+    browser.type("SQL", "SELECT * FROM v");
+    browser.click("Run");
+    browser.sees("remaining");
   }
 
   @Test

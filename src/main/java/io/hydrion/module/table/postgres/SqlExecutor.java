@@ -10,6 +10,7 @@ import io.hydrion.memory.OwnedBytes;
 import io.hydrion.module.table.catalog.CatalogCall;
 import io.hydrion.module.table.catalog.CatalogType;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.security.acl.AclRules;
@@ -108,6 +109,14 @@ final class SqlExecutor {
   }
 
   private List<String> keys(PreparedSql statement) {
+    if (port.context.environment().settings().isReplicationGroup()
+        && !port.context.replication().servesAsPrimary()
+        && statement.text.length() <= SourceText.LENGTH_MAX) {
+      // Ask the primary: a replica may not know a new view yet, and a witness knows none.
+      return list(call(List.of("TABLE.KEYS", statement.text))).stream()
+          .map(SqlExecutor::text)
+          .toList();
+    }
     return port.resolver.keys(client.session().database(), statement.text);
   }
 

@@ -47,7 +47,8 @@ final class EventSource implements LiveSource {
     selection = selection(pattern);
     boolean isAllowed =
         selection.stream() == null
-            ? Authorization.keysOf(request, "event.readall").allowsAll()
+            ? Authorization.keysOf(request, "event.readall")
+                .allowsPrefix(Bytes.string(pattern, 0, pattern.length - 1))
             : Authorization.keysOf(request, "event.read").allows(pattern, 0, pattern.length);
     if (!isAllowed) {
       throw TableAccess.keyDenied();

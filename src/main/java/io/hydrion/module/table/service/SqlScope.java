@@ -20,12 +20,14 @@ import io.hydrion.module.table.sql.text.SourceText;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /**
  * Plans the SQL of one command, with its views and table functions (decision 245). The handler
@@ -98,15 +100,17 @@ final class SqlScope {
         replacements.put(scans.getLast().table(), planView(view, tables));
       }
     }
+    Iterator<String> unusedNames =
+        Stream.iterate(1, n -> n + 1)
+            .map(n -> "#" + n)
+            .filter(name -> !text.contains(name + '"'))
+            .iterator();
     String plain =
         SourceCall.replaceAll(
             text,
             call -> {
               Scan live = liveTable(call).placeholder;
-              // No key has this name, because it is not valid Unicode.
-              scans.add(
-                  new Scan(
-                      Character.MAX_LOW_SURROGATE + Integer.toString(scans.size()), live.table()));
+              scans.add(new Scan(unusedNames.next(), live.table()));
               replacements.put(live.table(), live);
               return call.asTable(scans.getLast().name());
             });

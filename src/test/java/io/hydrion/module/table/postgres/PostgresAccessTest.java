@@ -144,6 +144,12 @@ class PostgresAccessTest extends PostgresFixture {
           .isEqualTo("1 E42501 ZI");
       assertThat(reader.query("SELECT * FROM open_live")).doesNotContain("[42]");
 
+      owner.query("CREATE VIEW open_outer AS TABLE open_view; CREATE VIEW other AS SELECT 1");
+      assertThat(
+              reader.query(
+                  "SELECT table_name FROM information_schema.views WHERE table_schema = 'public'"))
+          .isEqualTo("T [open_live] <SELECT 1> ZI");
+
       command("ACL", "SETUSER", "reader", "~secret*");
       assertThat(reader.query("SELECT * FROM open_view, open_live"))
           .isEqualTo("T [42, 42] <SELECT 1> ZI");

@@ -41,6 +41,10 @@ class PostgresFailoverTest extends PostgresFixture {
         client.send('P', "add", "INSERT INTO t VALUES (1)", NONE).sync();
         insert(client);
       }
+      witness.query("CREATE VIEW v AS SELECT count(*) AS n FROM t, keys('t')");
+      for (PostgresSocket client : clients) {
+        assertThat(client.query("TABLE v")).as(client.lastError).isEqualTo("T [3] <SELECT 1> ZI");
+      }
       String declare =
           "DECLARE c CURSOR WITH HOLD FOR " + PostgresProtocolTest.LARGE + " LIMIT 2000";
       first.query(declare);
@@ -60,7 +64,7 @@ class PostgresFailoverTest extends PostgresFixture {
       first.cancel(first.secret);
       assertThat(first.answers()).isEqualTo("<SET> E57014 ZI");
       PostgresProtocolTest.awaitQuery(group.second, false);
-      assertThat(first.query("SELECT count(*) FROM t")).isEqualTo("T [6] <SELECT 1> ZI");
+      assertThat(first.query("TABLE v")).isEqualTo("T [6] <SELECT 1> ZI");
     }
   }
 

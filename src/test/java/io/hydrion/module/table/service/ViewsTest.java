@@ -194,6 +194,9 @@ class ViewsTest extends StoreServers {
     check(
         """
         [] CREATE VIEW docs AS SELECT * FROM json('d:*')
+        [] CREATE VIEW unnamed AS SELECT (SELECT max(age) FROM hashes('u:*'))
+        [] TABLE unnamed => [[36]]
+        [] WITH "#1" AS (SELECT 1) SELECT count(*) FROM hashes('u:*') => [[2]]
         [] SELECT total, "to.city", tags FROM docs => [[2.5, Rome, [1]]]
         [] SELECT hashes.name, k.idle FROM hashes('u:1'), keys('*') k WHERE k.name = __key => [[ada, 30]]
         OBJECT IDLETIME u:1 => 30; OBJECT IDLETIME d:1 => 30
@@ -338,7 +341,9 @@ class ViewsTest extends StoreServers {
         """
         [t] CREATE OR REPLACE VIEW vt AS TABLE t
         [] TABLE ve => [[x]]
+        [] TABLE va => -NOPERM…
         """);
+    check(user("%R~e-* ~v*"), "[] TABLE va => [[x]]");
     assertThat(CommandTest.run(client, "TABLE.SQL_RO", "0", "DROP VIEW vh"))
         .asString()
         .startsWith("-ERR");
