@@ -74,9 +74,9 @@ final class CatalogValues {
 
   /** Applies a function to the elements of an array that are not NULL. */
   static Object[] map(Object array, Function<Object, @Nullable Object> function) {
-    return Arrays.stream((Object[]) array)
-        .map(element -> element == null ? null : function.apply(element))
-        .toArray();
+    Object[] mapped = ((Object[]) array).clone();
+Arrays.setAll(mapped, i -> mapped[i] == null ? null : function.apply(mapped[i]));
+return mapped;
   }
 
   /** Parses the text of a value. The elements of an array remain strings. */

@@ -202,7 +202,9 @@ final class SelectPlan {
   }
 
   private Object[] capture() {
-    return compiler.keep(cursors.stream().map(cursor -> cursor.row).toArray());
+    Object[] tuple = new Object[cursors.size()];
+Arrays.setAll(tuple, i -> cursors.get(i).row);
+return compiler.keep(tuple);
   }
 
   private void restore(Object[] tuple) {
