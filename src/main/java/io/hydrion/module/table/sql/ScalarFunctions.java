@@ -159,6 +159,24 @@ final class ScalarFunctions {
             ScalarFunctions::epochMillisType,
             OperandTypes.DATETIME.or(OperandTypes.INTEGER)),
         a -> TimeFunctions.epochMillis(a.getFirst()));
+    add(
+        "TO_DATE",
+        a -> Expressions.cast(toTimestamp(a), Type.DATE),
+        ReturnTypes.DATE,
+        2,
+        VARCHAR,
+        VARCHAR);
+    add(
+        SqlBasicFunction.create(
+                "TO_TIMESTAMP",
+                call -> ((SqlTypes) call.getTypeFactory()).of(Type.TIMESTAMP, true),
+                OperandTypes.NUMERIC.or(OperandTypes.STRING_STRING))
+            .withOperandTypeInference(
+                (call, result, inferred) ->
+                    Operators.parameters(
+                            inferred.length == 1 ? List.of(DOUBLE) : List.of(VARCHAR, VARCHAR))
+                        .inferOperandTypes(call, result, inferred)),
+        ScalarFunctions::toTimestamp);
     add("WEEKOFYEAR", field("WEEK"), ReturnTypes.BIGINT, 1, TIMESTAMP);
     add("WEEKDAY", field("DOW"), ReturnTypes.BIGINT, 1, TIMESTAMP);
     for (String unit : List.of("DAY", "ISODOW", "ISOYEAR")) {
@@ -311,6 +329,34 @@ final class ScalarFunctions {
               : Parameters.of(List.of(element)).operand(0, type));
     }
     return list.isEmpty() ? Expressions.FALSE : Expressions.in(a.getFirst(), list);
+  }
+
+  /** Translates {@code TO_TIMESTAMP(seconds)}, and {@code TO_TIMESTAMP(text, template)}. */
+  private static Expression toTimestamp(List<Expression> a) {
+    if (a.size() == 1) {
+      return RowFunctions.find("TO_TIMESTAMP").orElseThrow().call(a);
+    }
+    String format =
+        a.get(1) instanceof Literal literal && literal.value() instanceof byte[] template
+            ? Bytes.upper(Bytes.string(template))
+            : "";
+    if (!format.matches("(?:YYYY|MM|DD|HH24|MI|SS(?!SS)|US|[-/:. ])++")) {
+      throw TableException.invalid(
+          "the template must be a constant with fields of 'YYYY-MM-DD HH24:MI:SS.US': use STRPTIME"
+              + " for others");
+    }
+    format =
+        format
+            .replace("YYYY", "%Y")
+            .replace("MM", "%m")
+            .replace("DD", "%d")
+            .replace("HH24", "%H")
+            .replace("MI", "%M")
+            .replace("US", "%f")
+            .replace("SS", "%S");
+    return RowFunctions.find("STRPTIME")
+        .orElseThrow()
+        .call(a.getFirst(), Expressions.literal(format));
   }
 
   /** Translates LPAD or RPAD, which pad with spaces by default. */

@@ -109,10 +109,22 @@ final class TimeFunctions {
     return Expressions.call(Function.DATE_TRUNC, Expressions.literal(unit), time);
   }
 
-  static Expression add(String unit, Expression count, Expression time) {
-    if (!count.type().isInteger()) {
+  private static boolean isWhole(Expression number) {
+    if (number instanceof Expression.Call call && call.function() == Function.MULTIPLY) {
+      return call.arguments().stream().allMatch(TimeFunctions::isWhole);
+    }
+    return number.type().isInteger()
+        || (number instanceof Expression.Call call && call.function() == Function.FLOOR)
+        || (number instanceof Expression.Literal literal
+            && literal.value() instanceof Double value
+            && value == Math.rint(value));
+  }
+
+  static Expression add(String unit, Expression amount, Expression time) {
+    if (!isWhole(amount)) {
       throw TableException.invalid("a time can only be shifted by a whole number of units");
     }
+    Expression count = Expressions.cast(amount, Type.I64);
     if (months(unit) > 0) {
       return Expressions.call(
           Function.ADD_MONTHS, time, with(Function.MULTIPLY, count, months(unit)));

@@ -137,6 +137,8 @@ class SqlDriversTest extends StoreServers {
         SELECT i FROM t WHERE at = '2026-01-02T02:00:00+01:00'::timestamptz AND at = TIMESTAMP WITH TIME ZONE '2026-01-02 00:00-01' AND at = CAST(at AS timestamp without time zone) => [[1]]
         SELECT floor(extract(epoch from at)/300)*300 AS "time" FROM t WHERE at BETWEEN '2026-01-02T00:59:59.5Z' AND '2026-01-02T03:00:00+02:00' GROUP BY 1 ORDER BY 1 => [[1767315600]]
         SELECT to_timestamp(0) + interval '5 minutes', stream, version, position, time, type, data, value, index FROM (VALUES (1, 2, 3, 4, 5, 6, 7, 8)) v (stream, version, position, time, type, data, value, index) => [[1970-01-01 00:05:00, 1, 2, 3, 4, 5, 6, 7, 8]]
+        SELECT TO_TIMESTAMP('2026-03-01 13:04:05.250000', 'YYYY-MM-DD HH24:MI:SS.US') = TIMESTAMP '2026-03-01 13:04:05.25', TO_DATE('01/03/2026', 'dd/mm/yyyy') => [[1, 2026-03-01]]
+        SELECT at + INTERVAL '5 minutes' * FLOOR(i * 12 / 5) FROM t => [[2026-01-02 01:10:00]]
         CREATE INDEX ix_t_i ON public.t (i) => OK
         TRUNCATE TABLE t => 1
         INSERT INTO t VALUES ( -1, E'a\\'', '\\x42'::bytea, NULL::numeric, '-Infinity'::float, ('2026-01-02 -08'), '2026-01-02T03:00:00+02:00'::timestamptz, ('FALSE'::boolean)) => 1

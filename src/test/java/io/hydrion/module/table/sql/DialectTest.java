@@ -209,6 +209,8 @@ class DialectTest {
           SELECT CORR(DISTINCT a, b) FROM t > DISTINCT
           SELECT STRFTIME(NOW(), '%Q') > no format %Q
           SELECT TO_CHAR(NOW(), 'DDth') > no pattern at 'th'
+          SELECT TO_DATE('1', 'Q') > use STRPTIME
+          SELECT NOW() + INTERVAL 1 DAY * (a / 2) FROM t > whole number
           SELECT TO_CHAR(NOW(), '%Y') > no pattern
           SELECT STRPTIME('2023-02-29', '%Y-%m-%d') > is not a time like
           SELECT TRY_STRPTIME('1', '%U') > format of STRPTIME
