@@ -376,12 +376,17 @@ public final class EventCommands {
     String cursor = Objects.requireNonNullElse(request.utf8(1), "");
     EventOptions options = EventOptions.parse(request, 2, EventOptions.SCAN);
     KeyPermission keys = Authorization.keys(request, false);
+    // The cursor must not depend on a prefix that covers hidden names, or a user could guess them
+    // letter by letter.
+    String scanned =
+        keys.allowsPrefix(Bytes.string(Bytes.utf8(options.prefix))) ? options.prefix : "";
     calls.replyRead(
         request,
-        reads -> reads.names(cursor, options.prefix, options.count),
+        reads -> reads.names(cursor, scanned, options.count),
         (to, page) -> {
           List<byte[]> names =
               page.names().stream()
+                  .filter(name -> name.startsWith(options.prefix))
                   .map(Bytes::utf8)
                   .filter(name -> keys.allows(name, 0, name.length))
                   .toList();

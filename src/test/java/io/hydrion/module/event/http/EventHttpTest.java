@@ -208,6 +208,8 @@ class EventHttpTest {
         .contains("\"json\":[1]", "\"deliveries\":1");
     assertThat(http.post("/groups/g/nack", worker + ",\"position\":0,\"park\":true}"))
         .isEqualTo("200 {\"count\":1}");
+    assertThat(http.post("/groups/g/discard", "{\"all\":true}", "origin", "https://example.com"))
+        .startsWith("403 ");
     for (String unclear :
         List.of(
             "{}",

@@ -152,6 +152,10 @@ class BlockingEventReadsTest {
     call(admin, "EVENT.APPEND order-1 x");
     assertThat(reply(reader)).contains("order-1").doesNotContain("secret");
     assertThat(call(reader, "EVENT.SCAN 0")).isEqualTo("[0, [order-1]]");
+    assertThat(call(reader, "EVENT.SCAN 0 PREFIX s")).isEqualTo("[0, []]");
+    assertThat(call(reader, "EVENT.SCAN 0 PREFIX s COUNT 1"))
+        .as("the cursor reveals no hidden name")
+        .isEqualTo(call(reader, "EVENT.SCAN 0 PREFIX x COUNT 1"));
   }
 
   @Test

@@ -54,6 +54,19 @@ class StreamNamesTest {
           .containsExactlyInAnyOrderElementsOf(
               existing.stream().filter(name -> name.startsWith(prefix)).toList());
     }
+    TestStore replica = TestStore.open();
+    test.replicateTo(replica);
+    byte[] records =
+        new StoreReplication(test.store).export(0, any -> true, ReadMemory.UNLIMITED).bytes();
+    TestStore restored = TestStore.open();
+    new StoreReplication(restored.store).restore(records);
+    // The streams move away and come back.
+    new StoreReplication(test.store).reset(records, any -> true);
+    assertThat(page(test, "0", "", 100).names()).isEmpty();
+    new StoreReplication(test.store).adopt(records);
+    for (TestStore copy : List.of(replica, restored, test)) {
+      assertThat(page(copy, "0", "", 100).names()).containsExactlyInAnyOrderElementsOf(existing);
+    }
   }
 
   @Test
