@@ -1247,7 +1247,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
       return oneIn(2)
           ? oneIn(2)
               ? new Value("(" + a + ")::FLOAT8", Kind.F64, true)
-              : new Value("(" + a + " % 1000)::NUMERIC", Kind.DECIMAL, true)
+              : new Value("(" + a + " % 1000)::DECIMAL", Kind.DECIMAL, true)
           : new Value("TRY_CAST(" + a + "::BIGINT AS DECIMAL(3, 1))", Kind.DECIMAL, true);
     }
     return of.kind == Kind.TEXT
