@@ -112,7 +112,7 @@ public final class TextFormats {
       RowFunction.checkLength(text.length());
     }
     if (hasBraces && used == 0 && row.size() > 1) {
-      throw TableException.value("the placeholder of FORMAT is {}: use PRINTF for %s", "%s");
+      throw TableException.value("the placeholder of FORMAT is {}: use PRINTF for %%s");
     }
     return found.appendTail(text).toString();
   }

@@ -410,6 +410,11 @@ final class Scalars {
    */
   private static Expression like(List<Expression> a, boolean isCaseSensitive) {
     Expression text = a.getFirst();
+    if (a.size() == 2 && hasBackslash(a.get(1))) {
+      throw SqlState.FEATURE_NOT_SUPPORTED.error(
+          "dialects differ on a backslash in LIKE: add ESCAPE '\\' if it escapes, or ESCAPE '' if"
+              + " it does not");
+    }
     Expression escape = a.size() > 2 ? a.get(2) : Expressions.literal("");
     Expression pattern = Expressions.call(Function.LIKE_ESCAPE, a.get(1), escape);
     if (!isCaseSensitive) {
@@ -417,6 +422,21 @@ final class Scalars {
       pattern = Expressions.call(Function.LOWER, pattern);
     }
     return Expressions.call(Function.LIKE, text, Rewriter.fold(pattern));
+  }
+
+  /** Returns whether a backslash is among the constants from which a pattern is built. */
+  private static boolean hasBackslash(Expression pattern) {
+    boolean[] found = {false};
+    Rewriter.rewrite(
+        pattern,
+        part -> {
+          found[0] |=
+              part instanceof Literal constant
+                  && constant.value() instanceof byte[] text
+                  && Bytes.string(text).contains("\\");
+          return part;
+        });
+    return found[0];
   }
 
   /**

@@ -103,6 +103,10 @@ class SqlDriversTest extends StoreServers {
         ALTER TABLE t ADD x INT => 0A000
         SELECT printf(repeat('%1$.0s', 101), 'a') => 22000
         SELECT ROUND(f::numeric, 2), ROUND(CAST(f AS numeric)), ROUND((1 / 3)::numeric, 8) FROM t => [[0.50, 1, 0.33333333]]
+        SELECT s LIKE 'a\\_' FROM t => 0A000
+        SELECT s NOT ILIKE '%' || $1 FROM t @ PARAMS 1 \\% => 0A000
+        SELECT 'a_' LIKE 'a\\_' ESCAPE '\\', 'a\\b' LIKE 'a\\_' ESCAPE '', 'a\\' LIKE 'a\\' ESCAPE '' => [[1, 1, 1]]
+        CREATE OR REPLACE TABLE t (n numeric) => 0A000
         SELECT format('%s', 1) => 22000
         """);
   }

@@ -74,6 +74,10 @@ public final class TypeNames {
   /** Consumes the type of a column. Throws {@link TableException} if tables have no such type. */
   public static Type parse(SqlLexer in) {
     String written = read(in);
+    if (written.equals("NUMERIC")) {
+      throw SqlState.FEATURE_NOT_SUPPORTED.error(
+          "a NUMERIC column needs its digits, as in NUMERIC(18,6); or use DOUBLE PRECISION");
+    }
     Type type = of(written);
     if (type == null) {
       throw SqlState.FEATURE_NOT_SUPPORTED.error(
