@@ -38,6 +38,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write events, or has damaged ones"
           description: The server's log has the error.
+      - alert: HydrionEventsParked
+        expr: redis_event_groups_parked{job="hydrion"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has events that workers could not handle"
+          description: EVENT.GROUP LIST names the consumer group. Fix its workers, and run EVENT.GROUP REPLAY.
+      - alert: HydrionEventWorkersLag
+        expr: redis_event_groups_lag{job="hydrion"} > 10000 and deriv(redis_event_groups_lag{job="hydrion"}[10m]) >= 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has consumer groups that are not catching up"
+          description: EVENT.GROUP LIST has the lag of each group. Check that its workers run, or add some.
       - alert: HydrionAuditFailed
         expr: redis_audit_last_write_status{job="hydrion"} == 0
         for: 1m

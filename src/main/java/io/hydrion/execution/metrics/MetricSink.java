@@ -16,6 +16,11 @@ public interface MetricSink {
    */
   default void sample(MetricFamily metric, Object value, String... labels) {}
 
+  /** Whether the reader has some access to a key, so that a label may show its name. */
+  default boolean mayName(int database, byte[] key) {
+    return false;
+  }
+
   /** Reports a cumulative bucket of a Prometheus histogram. The label {@code le} is its bound. */
   default void bucket(MetricFamily metric, long count, String... labels) {}
 

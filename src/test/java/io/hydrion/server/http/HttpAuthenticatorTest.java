@@ -1,8 +1,10 @@
 package io.hydrion.server.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.hydrion.TestServers;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.net.http.HttpRequest.BodyPublishers;
@@ -65,6 +67,20 @@ class HttpAuthenticatorTest {
       assertThat(http.get("/metrics", "Authorization", reader)).startsWith("403 ");
       assertThat(http.get("/get/a", "Authorization", basic("reader:x"))).startsWith("401 ");
       assertThat(http.server.client().call("ACL", "LOG", "1").toString()).isNotEqualTo("[]");
+    }
+  }
+
+  @Test
+  @Integration
+  void metrics_nameOnlyTheConsumerGroupsOfTheUser() {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      http.server.client().call("ACL", "SETUSER", "reader", "on", ">pw", "%R~a*", "+info");
+      http.server.client().call("EVENT.GROUP", "CREATE", "a\"b");
+      http.server.client().call("EVENT.GROUP", "CREATE", "hidden");
+      await().until(() -> http.get("/metrics").contains("hidden"));
+      assertThat(http.get("/metrics", "Authorization", basic("reader:pw")))
+          .contains("redis_event_group_lag{group=\"a\\\"b\"} 0")
+          .doesNotContain("hidden");
     }
   }
 

@@ -10,6 +10,7 @@ import io.hydrion.module.event.group.EventGroups;
 import io.hydrion.module.event.group.GroupStatus;
 import io.hydrion.module.event.store.EventStore;
 import io.hydrion.module.event.store.GroupLog;
+import io.hydrion.util.Bytes;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -49,9 +50,16 @@ public final class GroupService {
   private volatile @Nullable Opened opened;
   private volatile List<GroupStatus> measured = List.of();
 
+  /**
+   * Whether the store from before a restart is yet to be opened. Its lag matters most if no worker
+   * comes to open it.
+   */
+  private volatile boolean opensStore;
+
   public GroupService(ModuleContext context, EventService events) {
     this.context = context;
     this.events = events;
+    opensStore = events.exists();
     context.environment().timers().every(MEASURE_MILLIS, this::measure);
   }
 
@@ -93,11 +101,12 @@ public final class GroupService {
 
   /** Updates the metrics in the background, so that INFO never waits for the disk. */
   private void measure() {
-    if (events.ifOpen() == null
+    if (context.isLoading()
         || context.replication().link() != null
         || context.environment().settings().isSharded()) {
       measured = List.of();
-    } else if (isMeasuring.compareAndSet(false, true)) {
+    } else if ((opensStore || events.ifOpen() != null) && isMeasuring.compareAndSet(false, true)) {
+      opensStore = false;
       // After a failure, which the store reports itself, the last figures stay.
       events
           .<List<GroupStatus>>call(
@@ -121,7 +130,10 @@ public final class GroupService {
     List<GroupStatus> groups = measured;
     out.put(sum, groups.stream().mapToLong(figure).sum());
     for (GroupStatus group : groups) {
-      out.sample(each, figure.applyAsLong(group), "group", group.settings().name());
+      String name = group.settings().name();
+      if (out.mayName(0, Bytes.utf8(name))) {
+        out.sample(each, figure.applyAsLong(group), "group", name);
+      }
     }
   }
 }

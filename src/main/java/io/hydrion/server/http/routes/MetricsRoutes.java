@@ -60,7 +60,7 @@ public final class MetricsRoutes implements Routes {
       String why = reply instanceof RespReader.ReplyError error ? error.message() : "ERR no INFO";
       throw new HttpException(HttpErrors.status(why), why);
     }
-    PrometheusText out = new PrometheusText();
+    PrometheusText out = new PrometheusText(user);
     out.sample(Metric.UP, "1");
     out.sample(Metric.START_TIME_SECONDS, Long.toString(gateway.backend().startMillis() / 1000));
     source.accept(user, out);

@@ -2,6 +2,7 @@ package io.hydrion.server.http.routes;
 
 import io.hydrion.execution.metrics.MetricFamily;
 import io.hydrion.execution.metrics.MetricSink;
+import io.hydrion.security.acl.User;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.util.HashSet;
@@ -18,6 +19,17 @@ final class PrometheusText implements MetricSink {
    * duplicate series would invalidate the whole Prometheus response.
    */
   private final Set<String> series = new HashSet<>();
+
+  private final User reader;
+
+  PrometheusText(User reader) {
+    this.reader = reader;
+  }
+
+  @Override
+  public boolean mayName(int database, byte[] key) {
+    return reader.rules().allowKey(database, key);
+  }
 
   @Override
   public void sample(MetricFamily metric, Object value, String... labels) {

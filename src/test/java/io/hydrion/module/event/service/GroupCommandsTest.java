@@ -163,12 +163,14 @@ class GroupCommandsTest {
 
   @Test
   @Integration
-  void info_reportsLagAndParkedEvents() throws IOException {
+  void info_reportsLagAndParkedEvents_evenIfNoWorkerReturnsAfterARestart() throws IOException {
     run("EVENT.APPEND a x" + " EVENT x".repeat(5));
     run("EVENT.APPEND b x");
     run("EVENT.GROUP CREATE g PREFIX a");
     run("EVENT.READGROUP g w COUNT 3");
     run("EVENT.NACK g w 0 PARK");
+    stop();
+    start();
     awaitInfo(
         "event_groups:1\r\nevent_groups_lag:3\r\nevent_groups_pending:2\r\nevent_groups_parked:1");
   }

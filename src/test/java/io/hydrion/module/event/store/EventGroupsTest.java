@@ -308,6 +308,19 @@ class EventGroupsTest {
   }
 
   @Test
+  void callsThatChangeNothing_writeNothing() throws IOException {
+    create(null, "a", 0);
+    append("a", 2);
+    append("b", 1);
+    List<Event> held = read("stalled", 1);
+    long end = test.store.end();
+    assertThat(read("c", 1)).isEmpty();
+    assertThat(ack("c", held)).isZero();
+    assertThat(status().lag()).isOne();
+    assertThat(test.store.end()).isEqualTo(end);
+  }
+
+  @Test
   void largeEvents_comeInSmallerReplies() throws IOException {
     create(null, "", 0);
     for (int size : new int[] {1, 100_000, 100_000, 500_000, 1}) {
