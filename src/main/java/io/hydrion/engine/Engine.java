@@ -601,6 +601,7 @@ public final class Engine implements AutoCloseable {
     if (joined != null) {
       joined.join();
     }
+    modules.startTasks.forEach(Runnable::run);
     SlotMigrations mover = migrations;
     if (mover != null) {
       mover.start();

@@ -49,6 +49,7 @@ final class LoadedModules implements ModuleContext {
   private final List<Supplier<@Nullable String>> readinessChecks = new ArrayList<>();
   private final List<Consumer<Session>> clientResets = new ArrayList<>();
   private final List<Runnable> closers = new ArrayList<>();
+  final List<Runnable> startTasks = new ArrayList<>();
   private final Map<Class<?>, Object> shared = new HashMap<>();
   private final Engine engine;
   private final QueryRunner queries;
@@ -181,6 +182,11 @@ final class LoadedModules implements ModuleContext {
   @Override
   public void onClientReset(Consumer<Session> task) {
     clientResets.add(task);
+  }
+
+  @Override
+  public void onStart(Runnable task) {
+    startTasks.add(task);
   }
 
   @Override

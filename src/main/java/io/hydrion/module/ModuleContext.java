@@ -108,6 +108,9 @@ public interface ModuleContext {
   /** Adds a task for each client that leaves, or sends RESET. */
   void onClientReset(Consumer<Session> task);
 
+  /** Adds a task for when the server has loaded its data and knows its role. */
+  void onStart(Runnable task);
+
   /** Adds a task for the server's end, when no command runs any more. It may block. */
   void onClose(Runnable task);
 

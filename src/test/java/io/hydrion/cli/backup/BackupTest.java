@@ -167,7 +167,7 @@ class BackupTest extends Deployments {
     assertThat(call(target, "DEBUG DIGEST")).isEqualTo(call(source, "DEBUG DIGEST"));
     for (String append :
         List.of("EVENT.APPEND a x ID id-1", "EVENT.APPEND c x ID id-1", "EVENT.APPEND b x")) {
-      assertThat(call(target, append)).isEqualTo(call(source, append));
+      assertThat(direct(target.port(), append)).isEqualTo(direct(source.port(), append));
     }
     try (Jedis client = new Jedis("127.0.0.1", target.port(), 60_000)) {
       client.select(3);

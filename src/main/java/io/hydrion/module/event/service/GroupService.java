@@ -60,7 +60,7 @@ public final class GroupService {
     this.context = context;
     this.events = events;
     opensStore = events.exists();
-    context.environment().timers().every(MEASURE_MILLIS, this::measure);
+    context.onStart(() -> context.environment().timers().every(MEASURE_MILLIS, this::measure));
   }
 
   /** Returns the groups of the store that {@link EventService#store} has returned. */
