@@ -12,6 +12,7 @@ import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.Placeholders;
 import io.hydrion.module.table.sql.text.TableName;
+import io.hydrion.util.text.Printable;
 import java.io.StringReader;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -467,9 +468,14 @@ final class Planner {
     List<Token> tokens = scan(text);
     if (OTHER_STATEMENT.matcher(tokens.getFirst().image).matches()) {
       throw SqlState.FEATURE_NOT_SUPPORTED.error(
-          "%s is not supported in SQL: use TABLE.ALTER for columns, and ACL SETUSER for"
-              + " permissions",
+          "%s is not supported in SQL: use TABLE.ALTER for columns, RENAME for tables, and ACL"
+              + " SETUSER for permissions",
           tokens.getFirst().image);
+    }
+    if (tokens.getFirst().kind == SqlBabelParserImpl.IDENTIFIER) {
+      throw SqlState.SYNTAX_ERROR.error(
+          "syntax error: a query is expected, not '%s'",
+          Printable.abbreviate(tokens.getFirst().image, 64));
     }
     // Calcite numbers placeholders by their position. This list maps those numbers to parameters.
     Placeholders placeholders = new Placeholders();

@@ -1,5 +1,6 @@
 package io.hydrion.module.table.sql;
 
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.util.Bytes;
@@ -105,6 +106,12 @@ final class Rewrites {
     }
     if (node instanceof SqlUnknownLiteral literal) {
       return Literals.time(literal);
+    }
+    if (parent.getKind() == SqlKind.LIKE
+        && node instanceof SqlCharStringLiteral text
+        && "".equals(text.toValue())) {
+      // Calcite fails on ESCAPE '' unless a call hides the constant.
+      return ScalarFunctions.createCall("LTRIM", position, List.of(node));
     }
     if (node instanceof SqlJoin join) {
       return commaLast(join);
@@ -285,6 +292,13 @@ final class Rewrites {
         && call.getOperandList().stream()
             .anyMatch(side -> SqlUtil.isCallTo(side, SqlStdOperatorTable.CONCAT))) {
       throw TableException.invalid("arithmetic beside || needs brackets, as in (a + 1) || 'x'");
+    }
+    // Calcite would read PostgreSQL's regular expression as a position.
+    if (call.getOperator().getName().equalsIgnoreCase("SUBSTRING")
+        && call.operandCount() > 1
+        && call.operand(1) instanceof SqlCharStringLiteral) {
+      throw SqlState.FEATURE_NOT_SUPPORTED.error(
+          "SUBSTRING takes a position: use REGEXP_EXTRACT for a pattern");
     }
     // Calcite simplifies %% in a LIKE pattern to %, even if % is the escape character.
     if (call.getKind() == SqlKind.LIKE

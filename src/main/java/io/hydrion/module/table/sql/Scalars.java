@@ -280,7 +280,7 @@ final class Scalars {
           Expressions.call(Function.ADD, a.getFirst().type().isInteger() ? a.reversed() : a);
       case "-" -> Expressions.call(Function.SUBTRACT, a);
       case "$TRY_CAST" -> tryCast(a.getFirst(), call.getType());
-      default -> throw unsupported(call.toString());
+      default -> throw unsupported(name);
     };
   }
 

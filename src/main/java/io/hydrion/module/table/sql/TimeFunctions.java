@@ -24,7 +24,8 @@ final class TimeFunctions {
   static TableException misplacedInterval() {
     return TableException.invalid(
         "an interval can only be added to a time, subtracted, or compared with another: for a"
-            + " number use DATE_DIFF or EXTRACT(EPOCH FROM a - b)");
+            + " number use DATE_DIFF or EXTRACT(EPOCH FROM a - b)"
+            + "; for a parameter, write $1 * INTERVAL '1 second'");
   }
 
   /** Returns the canonical time unit named by a string constant. */

@@ -130,7 +130,7 @@ class SqlChangesTest extends StoreServers {
       {"DELETE FROM other", "must be the first key"},
       {"CREATE OR REPLACE TABLE t (id INT PRIMARY KEY)", "'PRIMARY' is not supported"},
       {"CREATE OR REPLACE TABLE t (id DECIMAL(", "syntax error"},
-      {"CREATE UNIQUE INDEX i ON t (id)", "'TABLE' is expected"},
+      {"CREATE UNIQUE INDEX i ON t (id)", "never unique"},
       {"DROP TABLE t, u", "the end is expected"},
     };
     for (String[] each : cases) {

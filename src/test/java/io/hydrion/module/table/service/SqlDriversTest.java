@@ -107,6 +107,9 @@ class SqlDriversTest extends StoreServers {
         SELECT s NOT ILIKE '%' || $1 FROM t @ PARAMS 1 \\% => 0A000
         SELECT 'a_' LIKE 'a\\_' ESCAPE '\\', 'a\\b' LIKE 'a\\_' ESCAPE '', 'a\\' LIKE 'a\\' ESCAPE '' => [[1, 1, 1]]
         CREATE OR REPLACE TABLE t (n numeric) => 0A000
+        SELECT substring('a12' from '2') => 0A000
+        SELECT at - $1 * INTERVAL '1 second' FROM t @ PARAMS 1 60 => [[2026-01-02 00:59:00]]
+        selec 1 => 42601
         SELECT format('%s', 1) => 22000
         """);
   }

@@ -58,6 +58,10 @@ final class ChangeParser {
     } else if (in.accept("TRUNCATE", "TABLE") || in.accept("TRUNCATE")) {
       String table = table();
       change = new SqlChange.Update(table, table, List.of(), List.of(), new Fragment("TRUE"));
+    } else if (in.isAt("CREATE", "UNIQUE") || in.isAt("DROP", "INDEX")) {
+      throw SqlState.FEATURE_NOT_SUPPORTED.error(
+          "an index is never unique and has no name: use CREATE INDEX, or TABLE.INDEX key column"
+              + " DROP");
     } else if (in.accept("CREATE", "INDEX")) {
       change = createIndex();
     } else if (in.accept("CREATE")) {
