@@ -306,8 +306,8 @@ final class ScalarFunctions {
     Expression value = a.getFirst();
     if (value instanceof Literal constant
         && constant.value() instanceof byte[] text
-        && Bytes.string(text).matches("[+-]?\\d{1,18}(\\.\\d{0,18})?")) {
-      return Expressions.literal(new BigDecimal(Bytes.string(text)));
+        && Bytes.string(text).matches("[+-]?\\d{1,999}(\\.\\d{0,999})?")) {
+      return Parameters.exact(new BigDecimal(Bytes.string(text)));
     }
     return value.type().isNumber() ? value : Expressions.explicitCast(value, Type.F64);
   }

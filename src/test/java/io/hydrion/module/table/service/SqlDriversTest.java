@@ -110,6 +110,8 @@ class SqlDriversTest extends StoreServers {
         SELECT substring('a12' from '2') => 0A000
         SELECT at - $1 * INTERVAL '1 second' FROM t @ PARAMS 1 60 => [[2026-01-02 00:59:00]]
         selec 1 => 42601
+        SELECT $1 @ PARAMS 1 9223372036854775808 TYPES DECIMAL => 22003
+        SELECT '12345678901234567890.12'::numeric => 22003
         SELECT format('%s', 1) => 22000
         """);
   }

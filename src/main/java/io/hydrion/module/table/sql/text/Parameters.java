@@ -92,7 +92,7 @@ public final class Parameters {
     if (values.get(index) == null) {
       return new Literal(target, null);
     }
-    return type.kind() == target.kind()
+    return type.kind() == target.kind() || (type.kind() == Type.Kind.DECIMAL && target.isFloat())
         ? parse(index, target)
         : (Literal) Expressions.cast(operand(index, target), target);
   }
@@ -116,7 +116,7 @@ public final class Parameters {
     try {
       BigDecimal number = new BigDecimal(Bytes.string(value).strip());
       if (isDeclared || number.scale() != 0) {
-        return Expressions.literal(number);
+        return isDeclared ? exact(number) : Expressions.literal(number);
       }
       return number.precision() <= Type.MAX_PRECISION
           ? Expressions.literal(number.longValueExact())
@@ -124,6 +124,20 @@ public final class Parameters {
     } catch (NumberFormatException e) {
       throw SqlState.INVALID_TEXT_REPRESENTATION.error("parameter %d is not a number", index + 1);
     }
+  }
+
+  /**
+   * Returns a number that the client calls a decimal. Throws {@link TableException} if it would
+   * lose digits.
+   */
+  public static Literal exact(BigDecimal number) {
+    Literal literal = Expressions.literal(number);
+    if (literal.value() instanceof Double near
+        && (near.isInfinite() || BigDecimal.valueOf(near).compareTo(number) != 0)) {
+      throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error(
+          "a NUMERIC has at most %d digits", Type.MAX_PRECISION);
+    }
+    return literal;
   }
 
   private Type use(int index, Type context) {
