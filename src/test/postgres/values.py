@@ -1,5 +1,6 @@
 """psycopg writes and reads every type, alone and below SQLAlchemy and pandas. PG* variables name the server."""
 import datetime
+import uuid
 from decimal import Decimal
 
 import pandas
@@ -33,6 +34,9 @@ with psycopg.connect() as db:
                " dt date, ts timestamptz, s text, y bytea)")
     for placeholder in ("%s", "%t", "%b"):
         db.cursor().executemany(f"INSERT INTO items VALUES ({', '.join([placeholder] * 10)})", ROWS)
+        for column, value in zip("n b l f d m dt ts s y".split(), ROWS[0]):
+            check(db.execute(f"SELECT n FROM items WHERE {column} = ANY({placeholder})", [[value, None]]).fetchall(), [(1,)])
+        check(db.execute(f"SELECT {placeholder}", [uuid.UUID(int=10)]).fetchone(), (str(uuid.UUID(int=10)),))
         check_and_clear(db)
     with db.cursor().copy("COPY items FROM STDIN") as copy:
         for row in ROWS:

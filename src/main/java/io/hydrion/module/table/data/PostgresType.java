@@ -1,42 +1,44 @@
 package io.hydrion.module.table.data;
 
 import io.hydrion.util.Bytes;
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The PostgreSQL types that the PostgreSQL port knows. Results use one for each {@link Type.Kind}; the others
- * are accepted as parameters.
+ * The PostgreSQL types that the PostgreSQL port knows. Results use one for each {@link Type.Kind};
+ * the others are accepted as parameters.
  */
 public enum PostgresType {
-  BOOL(16, 1, "boolean", Type.Kind.BOOL),
-  BYTEA(17, -1, "bytea", Type.Kind.BYTES),
-  NAME(19, 64, "name", Type.Kind.TEXT),
-  INT8(20, 8, "bigint", Type.Kind.I64),
-  INT2(21, 2, "smallint", Type.Kind.I32),
-  INT4(23, 4, "integer", Type.Kind.I32),
-  TEXT(25, -1, "text", Type.Kind.TEXT),
-  OID(26, 4, "oid", Type.Kind.I64),
-  FLOAT4(700, 4, "real", Type.Kind.F32),
-  FLOAT8(701, 8, "double precision", Type.Kind.F64),
-  BPCHAR(1042, -1, "character", Type.Kind.TEXT),
-  VARCHAR(1043, -1, "character varying", Type.Kind.TEXT),
-  DATE(1082, 4, "date", Type.Kind.DATE),
-  TIMESTAMP(1114, 8, "timestamp without time zone", Type.Kind.TIMESTAMP),
-  TIMESTAMPTZ(1184, 8, "timestamp with time zone", Type.Kind.TIMESTAMP),
-  NUMERIC(1700, -1, "numeric", Type.Kind.DECIMAL);
+  BOOL(16, 1000, 1, Type.Kind.BOOL),
+  BYTEA(17, 1001, -1, Type.Kind.BYTES),
+  NAME(19, 1003, 64, Type.Kind.TEXT),
+  INT8(20, 1016, 8, Type.Kind.I64),
+  INT2(21, 1005, 2, Type.Kind.I32),
+  INT4(23, 1007, 4, Type.Kind.I32),
+  TEXT(25, 1009, -1, Type.Kind.TEXT),
+  OID(26, 1028, 4, Type.Kind.I64),
+  FLOAT4(700, 1021, 4, Type.Kind.F32),
+  FLOAT8(701, 1022, 8, Type.Kind.F64),
+  BPCHAR(1042, 1014, -1, Type.Kind.TEXT),
+  VARCHAR(1043, 1015, -1, Type.Kind.TEXT),
+  DATE(1082, 1182, 4, Type.Kind.DATE),
+  TIMESTAMP(1114, 1115, 8, Type.Kind.TIMESTAMP),
+  TIMESTAMPTZ(1184, 1185, 8, Type.Kind.TIMESTAMP),
+  NUMERIC(1700, 1231, -1, Type.Kind.DECIMAL),
+  UUID(2950, 2951, 16, Type.Kind.TEXT);
 
   /** PostgreSQL adds the size of a value's header to each type modifier. */
   private static final int MODIFIER_OFFSET = 4;
 
   private final int oid;
+  private final int arrayOid;
   private final int length;
-  private final String sqlName;
   private final Type.Kind kind;
 
-  PostgresType(int oid, int length, String sqlName, Type.Kind kind) {
+  PostgresType(int oid, int arrayOid, int length, Type.Kind kind) {
     this.oid = oid;
+    this.arrayOid = arrayOid;
     this.length = length;
-    this.sqlName = sqlName;
     this.kind = kind;
   }
 
@@ -66,6 +68,14 @@ public enum PostgresType {
     return null;
   }
 
+  /** Returns the type of an array's elements, or null if the port knows no such array. */
+  public static @Nullable PostgresType elementOf(int arrayOid) {
+    return Arrays.stream(values())
+        .filter(type -> type.arrayOid == arrayOid)
+        .findFirst()
+        .orElse(null);
+  }
+
   /** Returns a column's {@code atttypmod}: the precision and scale of a DECIMAL, or else -1. */
   public static int modifier(Type type) {
     return type.kind() == Type.Kind.DECIMAL
@@ -87,9 +97,8 @@ public enum PostgresType {
     return Bytes.lower(name());
   }
 
-  /** Returns the name in the SQL standard, such as {@code bigint}. */
-  public String sqlName() {
-    return sqlName;
+  public int arrayOid() {
+    return arrayOid;
   }
 
   /** Returns the kind of column that can hold this type's values. */

@@ -1,9 +1,7 @@
 package io.hydrion.module.table.postgres;
 
-import io.hydrion.module.table.catalog.CatalogType;
 import static io.hydrion.module.table.postgres.PostgresException.INVALID_BINARY;
 import static io.hydrion.module.table.postgres.PostgresException.INVALID_TEXT;
-import static io.hydrion.module.table.postgres.PostgresException.NOT_SUPPORTED;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.module.table.data.PostgresType;
@@ -18,6 +16,8 @@ import java.math.RoundingMode;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.util.HexFormat;
+import java.util.StringJoiner;
+import java.util.UUID;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -31,6 +31,10 @@ import org.jspecify.annotations.Nullable;
 record BoundValue(int oid, boolean isBinary, byte @Nullable [] bytes) {
   /** Bounds the digits and the exponent of a binary {@code numeric}, generously for any F64. */
   private static final int NUMERIC_DIGITS_MAX = 300;
+
+  /** A {@code uuid} without hyphens, as psycopg sends it. */
+  private static final Pattern UUID_DIGITS =
+      Pattern.compile("^(\\w{8})(\\w{4})(\\w{4})(\\w{4})(\\w{12})$");
 
   private static final Pattern OFFSET = Pattern.compile("^(.{16,30}?) ?(Z|[-+][\\d:]{2,8})$");
 
@@ -46,14 +50,53 @@ record BoundValue(int oid, boolean isBinary, byte @Nullable [] bytes) {
     if (bytes == null) {
       return Bytes.EMPTY;
     } else if (isBinary && type == null) {
-      return Bytes.utf8(CatalogType.fromBinary(oid, bytes)); // such as an array for ANY
+      return fromBinaryArray(ByteBuffer.wrap(bytes));
     } else if (isBinary) {
       return fromBinary(requireNonNull(type), bytes);
+    } else if (type == PostgresType.UUID) {
+      return Bytes.of(
+          UUID_DIGITS.matcher(Bytes.lower(Bytes.string(bytes))).replaceFirst("$1-$2-$3-$4-$5"));
     } else if (type == PostgresType.TIMESTAMP) {
       // PostgreSQL ignores the offset in this type, and pgJDBC relies on that.
       return Bytes.of(OFFSET.matcher(Bytes.string(bytes)).replaceFirst("$1"));
     }
     return type == PostgresType.BYTEA ? parseBytea(bytes) : bytes;
+  }
+
+  /** Converts an array to its text, which {@code = ANY} takes. */
+  private byte[] fromBinaryArray(ByteBuffer in) {
+    PostgresType type = PostgresType.elementOf(oid);
+    if (type == null) {
+      throw new PostgresException(
+          PostgresException.NOT_SUPPORTED,
+          "a parameter has an unsupported type (OID " + oid + "): pass it as a text or a number");
+    }
+    StringJoiner text = new StringJoiner(",", "{", "}");
+    try {
+      // Skip the number of dimensions, the flags and the elements' type, and each dimension's size
+      // and first index.
+      in.position(12 + 8 * in.getInt());
+      while (in.hasRemaining()) {
+        int length = in.getInt();
+        if (length < -1 || length > in.remaining() || text.length() > 4L * in.limit()) {
+          throw invalid(type);
+        }
+        byte[] element = new byte[Math.max(0, length)];
+        in.get(element);
+        text.add(length < 0 ? "NULL" : quoted(type, element));
+      }
+    } catch (BufferUnderflowException | IllegalArgumentException e) {
+      throw invalid(type);
+    }
+    return Bytes.of(text.toString());
+  }
+
+  private static String quoted(PostgresType type, byte[] element) {
+    String text =
+        type == PostgresType.BYTEA
+            ? "\\x" + HexFormat.of().formatHex(element)
+            : Bytes.string(fromBinary(type, element));
+    return '"' + text.replace("\\", "\\\\").replace("\"", "\\\"") + '"';
   }
 
   private static byte[] fromBinary(PostgresType type, byte[] bytes) {
@@ -67,6 +110,7 @@ record BoundValue(int oid, boolean isBinary, byte @Nullable [] bytes) {
             case INT4 -> in.getInt();
             case INT8 -> in.getLong();
             case OID -> Integer.toUnsignedLong(in.getInt());
+            case UUID -> new UUID(in.getLong(), in.getLong());
             case FLOAT4 -> in.getFloat();
             case FLOAT8 -> in.getDouble();
             case NUMERIC -> readNumeric(in).toPlainString();

@@ -95,8 +95,9 @@ record PostgresStartup(
       throw new PostgresException(NOT_SUPPORTED, "only version 3 of the protocol is supported");
     }
     Map<String, String> parameters = new LinkedHashMap<>();
-    for (String name;
-        parameters.size() < PARAMETERS_MAX && !(name = message.string()).isEmpty(); ) {
+    for (String name = message.string();
+        !name.isEmpty() && parameters.size() < PARAMETERS_MAX;
+        name = message.string()) {
       parameters.put(name, message.string());
     }
     message.end();

@@ -1,14 +1,15 @@
 package io.hydrion.module.table.postgres;
 
-import io.hydrion.module.table.catalog.CatalogCall;
 import static io.hydrion.module.table.postgres.PostgresException.LIMIT_EXCEEDED;
 import static io.hydrion.module.table.postgres.PostgresException.NOT_SUPPORTED;
 import static io.hydrion.module.table.postgres.PostgresException.PROTOCOL_VIOLATION;
 
+import io.hydrion.module.table.catalog.CatalogCall;
 import io.hydrion.module.table.sql.text.SqlLexer;
 import io.hydrion.module.table.sql.text.SqlStatements;
 import io.hydrion.util.Bytes;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.List;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -90,6 +91,34 @@ final class PreparedSql {
     if (parameterTypes[index] == UNSPECIFIED) {
       parameterTypes[index] = oid;
     }
+  }
+
+  /**
+   * Returns this statement with {@code ($n)} in place of each {@code ANY($n)} or {@code ALL($n)}
+   * whose type is open. The engine takes an array as a text, so only that statement reveals the
+   * elements' type.
+   *
+   * @param arrays receives the indexes of those parameters
+   */
+  PreparedSql withoutArrays(BitSet arrays) {
+    StringBuilder rest = new StringBuilder();
+    int copied = 0;
+    boolean isInArray = false;
+    for (SqlLexer in = new SqlLexer(text); !in.isAtEnd(); in.next()) {
+      boolean isQuantifier =
+          (in.isAt("any", "(") || in.isAt("all", "(")) && in.peek(2).text().matches("\\$\\d{1,5}");
+      int index = isQuantifier ? Integer.parseInt(in.peek(2).text().substring(1)) - 1 : -1;
+      if (isQuantifier) {
+        isInArray = parameterTypes[index] == UNSPECIFIED;
+        arrays.set(index, isInArray);
+      }
+      if (isInArray && (isQuantifier || in.isAt("[") || in.isAt("]"))) {
+        rest.append(text, copied, in.peek(0).start());
+        copied = in.peek(0).end();
+      }
+      isInArray &= !in.isAt(")") || in.isAt(")", "[");
+    }
+    return arrays.isEmpty() ? this : new PreparedSql(rest + text.substring(copied), parameterTypes);
   }
 
   void setDescribed(List<ResultColumn> columns) {

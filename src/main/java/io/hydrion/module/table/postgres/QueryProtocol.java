@@ -53,7 +53,7 @@ final class QueryProtocol {
       channel.error(
           PostgresException.of(e),
           session.transaction.hasChanges()
-              ? "Each statement commits alone, so the earlier changes remain."
+              ? "Each statement commits alone, so no change has been undone."
               : null);
       session.transaction.fail();
       isSkipping = true;

@@ -137,6 +137,9 @@ final class SessionStatement {
       setModes(false);
     } else if (in.accept("transaction")) {
       setModes(true);
+    } else if (in.isAt("role") || in.isAt("authorization")) {
+      throw new PostgresException(
+          NOT_SUPPORTED, "a session cannot change its user: connect as that user");
     } else {
       String name = settingName();
       skipAny("to", "=");

@@ -9,6 +9,7 @@ import io.hydrion.execution.session.ClusterState;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.module.table.catalog.CatalogCall;
 import io.hydrion.module.table.catalog.CatalogType;
+import io.hydrion.module.table.data.PostgresType;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.protocol.RespReader;
@@ -19,6 +20,7 @@ import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -168,6 +170,20 @@ final class SqlExecutor {
       inferTypes(statement, list(reply.get(3)));
       return columns(reply);
     }
+    BitSet arrays = new BitSet();
+    PreparedSql elements = statement.withoutArrays(arrays);
+    if (!arrays.isEmpty()) {
+      describeSql(elements);
+      arrays.stream()
+          .forEach(
+              i ->
+                  statement.inferType(
+                      i, requireNonNull(PostgresType.find(elements.parameterTypes[i])).arrayOid()));
+    }
+    return describeSql(statement);
+  }
+
+  private List<ResultColumn> describeSql(PreparedSql statement) {
     List<BoundValue> nulls =
         Arrays.stream(statement.parameterTypes)
             .mapToObj(oid -> new BoundValue(oid, false, null))

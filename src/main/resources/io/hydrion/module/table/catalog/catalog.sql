@@ -230,6 +230,7 @@ FUNCTION version() text AS 'PostgreSQL ' || current_setting('server_version') ||
 FUNCTION user, current_user, session_user, current_role() name AS
   (SELECT user_name FROM hydrion.session);
 FUNCTION current_database, current_catalog() name AS (SELECT database FROM hydrion.session);
+FUNCTION pg_advisory_unlock_all() text AS '';
 FUNCTION pg_backend_pid() int4 AS (SELECT setting FROM hydrion.settings WHERE name = 'pid');
 FUNCTION current_schema() name AS 'public';
 FUNCTION current_schemas(bool) name[] AS CASE WHEN $1 THEN '{pg_catalog,public}' ELSE '{public}' END;

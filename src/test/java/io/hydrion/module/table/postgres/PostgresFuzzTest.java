@@ -66,6 +66,8 @@ class PostgresFuzzTest {
   static Stream<byte[]> messageSeeds() {
     return Stream.of(
             "QSELECT * FROM t; COPY t TO STDOUT WITH (FORMAT csv, HEADER, NULL 'x')\0",
+            "P\0SELECT 1 ="
+                + " ANY($1)\0\0\1\0\0\3\355\377B\0\0\0\1\0\1\0\1\0\0\0\32\0\0\0\1\0\0\0\0\0\0\0\25\0\0\0\1\0\0\0\1\0\0\0\2\0\1\0\0\377E\0\0\0\0\0\377S",
             "QBEGIN READ ONLY; SAVEPOINT a; SET LOCAL application_name = 'x'; SHOW ALL; ROLLBACK TO"
                 + " a; END; DISCARD ALL\0",
             "QDECLARE c BINARY CURSOR WITH HOLD FOR SELECT * FROM t; FETCH 1 c; CLOSE c\0",

@@ -53,7 +53,7 @@ class PostgresProtocolTest extends PostgresFixture {
   void simpleQuery_runsStatementsUpToTheFirstError() throws IOException {
     check(" ; -- nothing", "I ZI");
     check("DELETE FROM t WHERE n = 1; SELECT x FROM t; DROP TABLE t", "<DELETE 1> E42703 ZI");
-    assertThat(client.lastError).contains("the earlier changes remain");
+    assertThat(client.lastError).contains("no change has been undone");
     check("SELECT * FROM t", "T [2, null] [3, ] <SELECT 2> ZI");
     check("SELECT * FROM t, missing", "E42P01 ZI");
     assertThat(client.lastError).contains("relation \"missing\" does not exist");
@@ -76,6 +76,17 @@ class PostgresProtocolTest extends PostgresFixture {
     assertThat(client.send('B', "", "q", NONE, ONE, -1, NONE).send('E', "", 0).sync())
         .isEqualTo("2 E0A000 ZI");
     check("DEALLOCATE q; DEALLOCATE q", "<DEALLOCATE> E26000 ZI");
+  }
+
+  @Test
+  void parameterOfAny_isDescribedAsAnArray() throws IOException {
+    client
+        .send('P', "", "SELECT n FROM t WHERE n = ANY($1) AND s <> ALL($2::text[])", NONE)
+        .send('D', 'S', "");
+    client.send('B', "", "", NONE, (short) 2, 5, Bytes.of("{1,3}"), 3, Bytes.of("{a}"), NONE);
+    assertThat(client.send('E', "", 0).sync())
+        .as(client.lastError)
+        .matches("1 t.10(07|16), 1009. T 2 .3. <SELECT 1> ZI");
   }
 
   @Test
@@ -109,7 +120,11 @@ class PostgresProtocolTest extends PostgresFixture {
   void settings_acceptOnlyWhatIsTrue() throws IOException {
     check("SET TIME ZONE 'Europe/Rome'", "E0A000 ZI");
     check("SET client_encoding = LATIN1", "E0A000 ZI");
-    check("SET ROLE reader", "E42704 ZI");
+    check("SET ROLE reader", "E0A000 ZI");
+    check("SET nothing = 1", "E42704 ZI");
+    // A pool of asyncpg resets its connections like this.
+    assertThat(client.query("SELECT pg_advisory_unlock_all(); CLOSE ALL; UNLISTEN *; RESET ALL;"))
+        .endsWith("<RESET> ZI");
     check(
         "SET timezone TO 'Etc/UTC'; SET search_path = \"$user\", public; SHOW TimeZone",
         "<SET> <SET> T [UTC] <SHOW> ZI");
