@@ -150,7 +150,7 @@ record BoundValue(int oid, boolean isBinary, byte @Nullable [] bytes) {
         INVALID_BINARY, "a binary " + type.typeName() + " is invalid or out of range");
   }
 
-  /** Decodes the text of a {@code bytea}, in the hex format or the escape format. */
+  /** Decodes the text of a BYTEA, in the hex format or the escape format. */
   static byte[] parseBytea(byte[] bytes) {
     String text = Bytes.string(bytes);
     try {
