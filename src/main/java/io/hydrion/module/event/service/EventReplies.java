@@ -4,6 +4,7 @@ import io.hydrion.execution.session.Session;
 import io.hydrion.module.event.AppendException;
 import io.hydrion.module.event.Event;
 import io.hydrion.module.event.group.GroupException;
+import io.hydrion.module.event.store.NoAnswerException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
@@ -121,7 +122,8 @@ public final class EventReplies {
       };
     }
     return why instanceof IOException
-        ? "IOERR " + Printable.withoutDirectories(String.valueOf(why.getMessage()))
+        ? (why instanceof NoAnswerException ? "TRYAGAIN " : "IOERR ")
+            + Printable.withoutDirectories(String.valueOf(why.getMessage()))
         : "ERR " + why.getMessage();
   }
 

@@ -21,7 +21,6 @@ import io.hydrion.module.event.store.ReadMemory.Held;
 import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.EncryptionException;
-import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -365,7 +364,7 @@ final class StreamRouter {
     try {
       answer = ByteBuffer.wrap(asked.join());
     } catch (CompletionException e) {
-      throw new IOException("another node has not answered: " + OsErrors.withoutClasses(e), e);
+      throw new NoAnswerException(e);
     }
     byte status = answer.get();
     if (status == TOO_LARGE) {

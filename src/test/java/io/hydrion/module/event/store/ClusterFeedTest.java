@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.hydrion.module.event.Selection;
+import io.hydrion.module.event.service.EventReplies;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.util.BitSet;
@@ -124,6 +125,15 @@ class ClusterFeedTest {
     assertThat(resume()).containsExactly("c0");
     nodes.put("first", first);
     assertThat(resume()).containsExactly("a0");
+  }
+
+  @Test
+  void read_fromANodeThatDoesNotAnswer_canBeTriedAgain() {
+    nodes.remove("first");
+    for (Selection which : List.of(Selection.stream("a", 0), Selection.all(0))) {
+      assertThat(EventReplies.error(catchThrowable(() -> second.read(which))))
+          .startsWith("TRYAGAIN");
+    }
   }
 
   @Test
