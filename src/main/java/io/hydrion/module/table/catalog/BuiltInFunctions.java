@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -170,12 +171,8 @@ final class BuiltInFunctions {
   }
 
   private static Object[] series(long first, long last, Budget budget) {
-    List<Object> values = new ArrayList<>();
-    for (long value = first; value <= last; value++) {
-      budget.reserve(40);
-      values.add(value);
-    }
-    return values.toArray();
+    budget.reserve(CatalogValues.checkSize(32 * Math.max(0, last - first + 1)));
+    return LongStream.rangeClosed(first, last).boxed().toArray();
   }
 
   private static String join(Object[] parts, String separator, Budget budget) {

@@ -95,6 +95,7 @@ public final class CatalogQuery {
   }
 
   private @Nullable String format(@Nullable Object value) {
+    budget.spend(1);
     budget.reserve(
         value == null || value instanceof String ? 8 : CatalogValues.formattedBytes(value));
     return value == null ? null : CatalogValues.format(value);

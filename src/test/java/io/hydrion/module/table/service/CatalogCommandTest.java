@@ -207,6 +207,13 @@ class CatalogCommandTest extends StoreServers {
   }
 
   @Test
+  void longSeries_isRefusedBeforeItIsBuilt() {
+    assertThatThrownBy(
+            () -> evaluate("SELECT generate_series(-2000000000, 2000000000)", new Budget(1 << 22)))
+        .hasMessageContaining("too large");
+  }
+
+  @Test
   void deepQueries_areRefused() {
     for (String query :
         List.of(
@@ -226,7 +233,7 @@ class CatalogCommandTest extends StoreServers {
   void endlessQueries_endAtTheirBudget() {
     for (String query :
         List.of(
-            "SELECT generate_series(1, 2000000000)",
+            "SELECT generate_series(1, 200000)",
             "WITH RECURSIVE r AS (SELECT 1 UNION ALL SELECT 1 FROM r) SELECT * FROM r",
             "SELECT true" + " IN (true, false)".repeat(60),
             "SELECT 1 FROM pg_type" + ", pg_type".repeat(9))) {
