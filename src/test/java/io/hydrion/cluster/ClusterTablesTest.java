@@ -137,7 +137,7 @@ class ClusterTablesTest extends TwoNodes {
     assertThat(call(second, "TABLE.SCAN " + ofOtherSeed + " KEYS *")).startsWith("TRYAGAIN");
     call(first, "CLUSTER SETSLOT " + slot("a") + " IMPORTING " + id(second));
     call(second, "CLUSTER SETSLOT " + slot("a") + " MIGRATING " + id(first));
-    assertThat(call(first, "TABLE.LOAD b FROM KEYS *")).startsWith("TRYAGAIN");
+    assertThat(call(first, "TABLE.LOAD b FROM KEYS *")).startsWith("TRYAGAIN Slot " + slot("a"));
     assertThat(call(second, "TABLE.SCAN " + cursor + " KEYS *")).startsWith("TRYAGAIN");
     assertThat(call(first, "TABLE.LOAD b FROM KEYS {b}*")).isEqualTo("0");
   }

@@ -136,7 +136,23 @@ public final class FieldRows {
 
   /** Infers a table's columns and their types from the fields of the records added. */
   public static final class Inference {
-    private final Map<String, ColumnProfile> profiles = new TreeMap<>();
+    private final TreeMap<String, ColumnProfile> profiles = new TreeMap<>();
+
+    /** Where each column's name comes from, for the error about a clash. */
+    private final Map<String, String> origins = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+
+    private final boolean isNested;
+
+    /**
+     * Starts with the columns that exist in any case.
+     *
+     * @param isNested whether a field {@code a.b} implies an object {@code a}, which only TEXT can
+     *     hold
+     */
+    public Inference(Schema fixed, boolean isNested) {
+      this.isNested = isNested;
+      fixed.columns().forEach(column -> origins.put(column.name(), "a built-in column"));
+    }
 
     public void add(List<byte[]> record) {
       for (int i = 1; i < record.size(); i += 2) {
@@ -150,22 +166,32 @@ public final class FieldRows {
               shown(record.getFirst()), ADVICE);
         }
         profiles
-            .computeIfAbsent(name, any -> new ColumnProfile(false, List.of(DatePattern.ISO), false))
+            .computeIfAbsent(name, any -> addColumn(name, record.getFirst()))
             .add(value(record.get(i + 1)));
-        if (profiles.size() >= Schema.COLUMNS_MAX) {
-          throw tooManyFields();
-        }
       }
+    }
+
+    private ColumnProfile addColumn(String name, byte[] key) {
+      String origin = "the field '%s' of key '%s'".formatted(name, shown(key));
+      String other = origins.put(name, origin);
+      if (other != null) {
+        throw TableException.invalid("%s has the same name as %s: %s", origin, other, ADVICE);
+      } else if (origins.size() > Schema.COLUMNS_MAX) {
+        throw tooManyFields();
+      }
+      return new ColumnProfile(false, List.of(DatePattern.ISO), false);
     }
 
     /** Adds the columns, in the order of their names, and builds the schema. */
     public Schema complete(Schema.Builder schema) {
-      profiles.forEach((name, profile) -> schema.nullable(name, profile.type()));
-      try {
-        return schema.build();
-      } catch (TableException e) { // two field names differ only in case
-        throw TableException.invalid("%s: %s", String.valueOf(e.getMessage()), ADVICE);
-      }
+      profiles.forEach(
+          (name, profile) -> schema.nullable(name, isObject(name) ? Type.TEXT : profile.type()));
+      return schema.build();
+    }
+
+    private boolean isObject(String name) {
+      String next = profiles.ceilingKey(name + '.');
+      return isNested && next != null && next.startsWith(name + '.');
     }
   }
 }

@@ -29,7 +29,8 @@ final class DocumentFields {
   /**
    * Creates an extractor for JSON fields.
    *
-   * @param fields the fields to extract; if empty, all members that are not themselves objects
+   * @param fields the fields to extract; if empty, all members that are not themselves objects with
+   *     fields
    */
   DocumentFields(List<byte[]> fields) {
     fields.stream()
@@ -63,7 +64,10 @@ final class DocumentFields {
       JsonStrings.writeContent(member.name(), path::write);
       byte[] name = path.toByteArray();
       Json value = member.value();
-      boolean opens = value.kind() == JsonKind.OBJECT && name.length < NAME_BYTES_MAX;
+      boolean opens =
+          value.kind() == JsonKind.OBJECT
+              && name.length < NAME_BYTES_MAX
+              && (!wanted.isEmpty() || hasFields(value));
       if (value.kind() != JsonKind.NULL
           && (wanted.isEmpty() ? !opens : wanted.contains(Bytes.string(name)))) {
         to.accept(name, value);
@@ -73,6 +77,15 @@ final class DocumentFields {
       }
     }
     return visited;
+  }
+
+  private static boolean hasFields(Json object) {
+    for (JsonCursor member = new JsonCursor(object, Budget.NONE); member.next(); ) {
+      if (member.value().kind() != JsonKind.NULL) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private boolean isAnyWantedBelow(byte[] name) {

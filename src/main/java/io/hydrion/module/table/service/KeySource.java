@@ -4,7 +4,6 @@ import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.FanOut;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
-import io.hydrion.command.KeyWalk;
 import io.hydrion.execution.Request;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.Heap;
@@ -62,6 +61,11 @@ final class KeySource implements LiveSource {
     return source != Source.KEYS;
   }
 
+  @Override
+  public boolean isNested() {
+    return source == Source.JSON;
+  }
+
   /** Visits the hash slots in order, on whichever node owns them, so that each is read once. */
   @Override
   public void read(
@@ -92,7 +96,11 @@ final class KeySource implements LiveSource {
       if (owner == null || owner.hasFailed()) {
         throw new CommandError(Errors.CLUSTER_DOWN);
       } else if (topology.target(slot) != null) {
-        throw new CommandError(KeyWalk.MOVING);
+        throw new CommandError(
+            "TRYAGAIN Slot "
+                + slot
+                + " is moving. If redis-cli was interrupted while moving it, run redis-cli"
+                + " --cluster fix");
       }
     }
   }

@@ -34,6 +34,11 @@ interface LiveSource {
   /** Whether the data has fields or labels, which become further columns. */
   boolean hasFields();
 
+  /** Whether a dot in the name of a field stands for a nested object. */
+  default boolean isNested() {
+    return false;
+  }
+
   /**
    * Reads the data.
    *
@@ -70,13 +75,15 @@ interface LiveSource {
   /** Infers the columns of a source from the records of its keys. */
   final class Profile {
     private final LiveSource source;
-    private final FieldRows.Inference inference = new FieldRows.Inference();
+    private final FieldRows.Inference inference;
     private boolean hasBinaryKey;
     private boolean isEmpty = true;
 
     /** Reads the source once, unless all its columns are fixed. */
     Profile(LiveSource source, Budget budget) {
       this.source = source;
+      inference =
+          new FieldRows.Inference(source.fixedColumns(Type.TEXT).build(), source.isNested());
       if (source.hasFields()) {
         source.read(Demand.NO_SAMPLES, budget, this::add, row -> true);
       }

@@ -56,12 +56,23 @@ record ViewChanges(TableService tables) {
     switch (change) {
       case ViewChange.Create create when isKept(request, create) -> out.nil();
       case ViewChange.Create create -> create(request, keys, create, options.newQuery(tables));
-      case ViewChange.Drop drop when exists ->
-          commit(request, out, drop.name(), null, IfExists.REPLACE);
+      case ViewChange.Drop drop when exists -> drop(request, out, drop);
       case ViewChange.Drop drop when drop.mayBeMissing() -> out.nil();
       case ViewChange.Drop drop ->
           throw SqlState.UNDEFINED_TABLE.error("there is no view '%s'", drop.name());
     }
+  }
+
+  private void drop(Request request, RespWriter out, ViewChange.Drop drop) {
+    if (drop.mustBeUnused()
+        && View.among(request.keyspace().catalog().entries())
+            .filter(view -> view.entry().database() == request.db().index())
+            .anyMatch(view -> Dependencies.names(view.query()).contains(drop.name()))) {
+      throw SqlState.FEATURE_NOT_SUPPORTED.error(
+          "other views read '%s': drop them first, or omit CASCADE and RESTRICT to keep them",
+          drop.name());
+    }
+    commit(request, out, drop.name(), null, IfExists.REPLACE);
   }
 
   private void create(Request request, int keys, ViewChange.Create create, Query query) {

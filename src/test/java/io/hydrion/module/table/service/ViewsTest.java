@@ -123,6 +123,8 @@ class ViewsTest extends StoreServers {
         [v] SELECT * FROM v => [[1]]
         TABLE.APPLYVIEW v TABLE"w" n I64
         [] SELECT * FROM v => -ERR …the view 'v' can't read itself…
+        [] DROP VIEW x CASCADE
+        [] DROP VIEW v RESTRICT => -ERR other views read 'v'…
         [] DROP VIEW v
         [] DROP VIEW v => -ERR there is no view 'v'…
         [] DROP VIEW IF EXISTS v => null
@@ -201,6 +203,22 @@ class ViewsTest extends StoreServers {
         [] SELECT hashes.name, k.idle FROM hashes('u:1'), keys('*') k WHERE k.name = __key => [[ada, 30]]
         OBJECT IDLETIME u:1 => 30; OBJECT IDLETIME d:1 => 30
         [] WITH a AS (SELECT 1), keys(n) AS (SELECT 2) SELECT n, 'FROM keys(1)' FROM keys => [[2, FROM keys(1)]]
+        """);
+  }
+
+  @Test
+  @Integration
+  void inference_copesWithMixedShapes_andNamesTheKeyOfAClash() {
+    check(
+        """
+        JSON.SET j:1 $ {"a":{"b":1},"c":{},"d":{"e":null}}; JSON.SET j:2 $ {"a":5,"c":6,"d":7}
+        [] SELECT * FROM json('j:*') ORDER BY 1 => [[j:1, {"b":1}, 1, {}, {"e":null}], [j:2, 5, null, 6, 7]]
+        HSET dots a 1 a.b 2; HSET reserved __key x p 1; HSET u:3 Name cy
+        [] DESCRIBE SELECT a FROM hashes('dots') => [[a, I64, YES]]
+        [] SELECT p FROM hashes('reserved') => -ERR the field '__key' of key 'reserved' has the same name as…
+        [] SELECT * FROM hashes('reserved') AS h (p INT) => [[reserved, 1]]
+        [] SELECT * FROM hashes('u:*') => -ERR …the field 'Name' of key 'u:3'…declare the columns…
+        [] SELECT max(name) FROM hashes('u:*') AS h (name TEXT) => [[bob]]
         """);
   }
 

@@ -13,8 +13,8 @@ public sealed interface ViewChange {
   /** A parsed CREATE VIEW. A list of column names has become part of the query. */
   record Create(String name, IfExists ifExists, String query) implements ViewChange {}
 
-  /** A parsed DROP VIEW. */
-  record Drop(String name, boolean mayBeMissing) implements ViewChange {}
+  /** A parsed DROP VIEW. With CASCADE or RESTRICT, it must leave no view that reads this one. */
+  record Drop(String name, boolean mayBeMissing, boolean mustBeUnused) implements ViewChange {}
 
   /**
    * Parses a statement, apart from its query.
@@ -27,7 +27,7 @@ public sealed interface ViewChange {
     ViewChange change;
     if (in.accept("DROP", "VIEW")) {
       boolean mayBeMissing = in.accept("IF", "EXISTS");
-      change = new Drop(name(in), mayBeMissing);
+      change = new Drop(name(in), mayBeMissing, in.accept("CASCADE") || in.accept("RESTRICT"));
     } else {
       change = create(text, in);
     }
