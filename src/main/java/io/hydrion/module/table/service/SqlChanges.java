@@ -34,7 +34,7 @@ final class SqlChanges {
   private final Parameters parameters;
   private final Query query;
 
-  private SqlChanges(TableService tables, Request request, int keys, TableStages options) {
+  private SqlChanges(TableService tables, int keys, TableStages options) {
     this.tables = tables;
     this.keys = keys;
     parameters = options.parameters();
@@ -47,7 +47,7 @@ final class SqlChanges {
     int keys = (int) request.longAt(1);
     TableStages options = TableStages.parseSql(request, FIRST + keys);
     SqlChange change = SqlChange.parse(options.changeText(), options.parameters());
-    SqlChanges command = new SqlChanges(tables, request, keys, options);
+    SqlChanges command = new SqlChanges(tables, keys, options);
     command.checkName(request, change.table());
     TableAccess.refuseView(request, FIRST);
     if (options.describes()) {
