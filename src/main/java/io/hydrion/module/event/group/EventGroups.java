@@ -295,7 +295,7 @@ public final class EventGroups {
         caller,
         name,
         state -> {
-          PendingEvent event = state.held(consumer, position);
+          PendingEvent event = state.heldOrDelayed(consumer, position, clock.millis());
           if (event == null) {
             return 0;
           }
@@ -313,7 +313,7 @@ public final class EventGroups {
         caller,
         name,
         state -> {
-          PendingEvent event = state.held(consumer, position);
+          PendingEvent event = state.heldOrDelayed(consumer, position, clock.millis());
           if (event == null) {
             return 0;
           } else if (!state.canPark(limit())) {

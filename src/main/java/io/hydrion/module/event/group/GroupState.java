@@ -122,6 +122,18 @@ final class GroupState {
         : null;
   }
 
+  /**
+   * Returns the event at a position if the consumer holds it, or is still delaying it; else null.
+   */
+  @Nullable PendingEvent heldOrDelayed(String consumer, long position, long nowMillis) {
+    PendingEvent event = pending.get(position);
+    return event != null
+            && event.lease().dueMillis() > nowMillis
+            && event.lease().consumer().equals(consumer)
+        ? event
+        : held(consumer, position);
+  }
+
   /** Returns the event that is next to be delivered again; null if none is pending. */
   @Nullable PendingEvent nextDue() {
     return heads.isEmpty() ? null : heads.first();

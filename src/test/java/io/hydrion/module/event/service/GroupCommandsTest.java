@@ -88,7 +88,7 @@ class GroupCommandsTest {
     assertThat(wokenBy("EVENT.APPEND a x TYPE t ID i METADATA m EVENT y"))
         .matches("\\[\\[1, a, 0, t, x, i, m, \\d+, 1]]");
     assertThat(wokenBy("EVENT.ACK g w 1")).startsWith("[[2, a, 1");
-    assertThat(wokenBy("EVENT.NACK g w 2")).endsWith(" 2]]");
+    assertThat(wokenBy("EVENT.NACK g w 2 DELAY 600000", "EVENT.NACK g w 2")).endsWith(" 2]]");
     assertThat(wokenBy("EVENT.NACK g w 2 DELAY 30")).endsWith(" 3]]");
     assertThat(wokenBy("EVENT.NACK g w 2 PARK", "EVENT.GROUP REPLAY g 2")).endsWith(" 1]]");
     assertThat(wokenBy("EVENT.GROUP DESTROY g")).startsWith("NOGROUP");
