@@ -144,9 +144,9 @@ final class Validator extends SqlValidatorImpl {
    */
   private void inferParameters(SqlValidatorScope scope, SqlNode node) {
     SqlTypes types = (SqlTypes) typeFactory;
-    if (node instanceof SqlDynamicParam own
-        && declared.apply(own.getIndex()) instanceof Type type) {
-      setValidatedNodeType(node, types.of(type, true));
+    Type given = node instanceof SqlDynamicParam own ? declared.apply(own.getIndex()) : null;
+    if (given != null) {
+      setValidatedNodeType(node, types.of(given, true));
     } else if (node instanceof SqlCase choice) {
       inferBranches(scope, choice);
     } else if (node instanceof SqlCall call && Operators.isArithmetic(call)) {
