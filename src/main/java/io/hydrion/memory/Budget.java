@@ -23,7 +23,7 @@ public final class Budget {
 
   /**
    * Reserving memory also counts towards a budget's work limit: one unit of work (a step) is
-   * charged per this many bytes.
+   * charged per this many bytes, rounded up.
    */
   private static final int BYTES_PER_STEP = 64;
 
@@ -131,7 +131,7 @@ public final class Budget {
     } else if (parent != null) {
       parent.reserve(more, takesTime && sharesTime);
     } else {
-      spend(takesTime ? more / BYTES_PER_STEP : 0);
+      spend(takesTime ? Math.ceilDiv(more, BYTES_PER_STEP) : 0);
       acquire(more);
     }
     bytes.addAndGet(more);

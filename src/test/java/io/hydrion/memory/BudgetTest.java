@@ -52,6 +52,18 @@ class BudgetTest {
   }
 
   @Test
+  void loopOfTinyReservations_canBeCancelled() {
+    budget.cancel();
+    assertThatThrownBy(
+            () -> {
+              for (int i = 0; i < Budget.STEPS_PER_CHECK; i++) {
+                budget.reserve(1);
+              }
+            })
+        .isInstanceOf(BudgetException.class);
+  }
+
+  @Test
   void steps_haveAnExactLimit() {
     budget.limitSteps(20_000);
     budget.spend(19_000);
