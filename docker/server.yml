@@ -15,6 +15,8 @@ services:
       HYDRION_MAXMEMORY_POLICY:
       HYDRION_APPENDONLY:
       HYDRION_CLUSTER_NODE_TIMEOUT:
+      HYDRION_POSTGRES_PORT:
+      HYDRION_POSTGRES_ALLOW_CLEARTEXT:
       HYDRION_WARM_UP:
       HYDRION_JAVA_OPTS:
       # Without a cluster-secret, replicas log in with the password.
