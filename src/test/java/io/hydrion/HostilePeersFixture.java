@@ -266,14 +266,19 @@ abstract class HostilePeersFixture {
     attack(isHttp ? httpPort : port, connections, send(head + "x".repeat(sent)));
   }
 
-  void awaitResponses() throws IOException {
+  /** Waits until the server has closed all sockets, and returns how each response began. */
+  List<String> awaitResponses() throws IOException {
+    List<String> beginnings = new ArrayList<>();
     for (Socket socket : sockets) {
       try {
+        beginnings.add(Bytes.string(socket.getInputStream().readNBytes(300)));
         socket.getInputStream().transferTo(OutputStream.nullOutputStream());
       } catch (SocketException closedByTheServer) {
+        beginnings.add(closedByTheServer.toString());
         socket.close();
       }
     }
+    return beginnings;
   }
 
   /**

@@ -381,9 +381,9 @@ class SurvivalTest extends HostilePeersFixture {
     String body = "{\"data\":\"" + text + "\"}";
     String head = HEAD + PASSWORD + "Connection: close\r\nContent-Length: " + body.length();
     attack(httpPort, 8, send("POST /streams/e" + head + "\r\n\r\n" + body));
-    awaitResponses();
+    List<String> responses = awaitResponses();
     assertThat(command("EVENT.APPEND e last"))
-        .as("the version and the position after all those events")
+        .as("the version and the position after the responses %s", responses)
         .isEqualTo(List.of(23L, 23L));
   }
 

@@ -2,20 +2,23 @@ package io.hydrion.cluster;
 
 import static io.hydrion.cluster.LocalQuorums.deliveredTopology;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
-import io.hydrion.HydrionClient;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawSocket;
+import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Pipeline;
+import redis.clients.jedis.util.SafeEncoder;
 
 /** Tests the table commands in a cluster. */
 class ClusterTablesTest extends TwoNodes {
@@ -111,14 +114,15 @@ class ClusterTablesTest extends TwoNodes {
         .forEach(key -> call(first, "TABLE.CREATE " + key + " SCHEMA 1 n I64"));
     call(first, "ACL SETUSER u on nopass +@all ~?");
     awaitReply(second, "ACL USERS", "u]");
-    String[] query = {
-      "TABLE.CATALOG", "SELECT table_name, data_type FROM information_schema.columns"
-    };
-    try (HydrionClient client = first.newClient()) {
-      CommandTest.run(client, "AUTH", "u", "x");
-      assertThat(CommandTest.run(client, query)).asString().contains("[[a, bigint], [b, bigint]]");
+    String query = "SELECT table_name, data_type FROM information_schema.columns";
+    try (Jedis client = direct(first)) { // a client of the proxy would wait for a failover
+      Supplier<Object> columns =
+          () ->
+              SafeEncoder.encodeObject(client.sendCommand(() -> Bytes.of("TABLE.CATALOG"), query));
+      client.auth("u", "x");
+      assertThat(columns.get()).asString().contains("[[a, bigint], [b, bigint]]");
       second.close();
-      assertThat(CommandTest.run(client, query)).asString().startsWith("-CLUSTERDOWN");
+      assertThatThrownBy(columns::get).hasMessageStartingWith("CLUSTERDOWN");
     }
   }
 
