@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
@@ -76,6 +77,9 @@ public final class EventGroups {
   private final AtomicLong bytes = new AtomicLong();
   private final List<EventGroup> groups;
 
+  /** Whether a consumer may be blocked only because of {@link #EVENTS_MIN}. */
+  private final AtomicBoolean hasThrottled = new AtomicBoolean();
+
   /** Held while a group is created or destroyed, and while {@link #names} is rebuilt. */
   private final ReentrantLock namesLock = new ReentrantLock();
 
@@ -98,16 +102,29 @@ public final class EventGroups {
     return bytes.get();
   }
 
+  /** Whether all groups together exceed their memory, and so have lower limits. Does not block. */
+  public boolean isThrottled() {
+    return bytes.get() >= bytesMax.getAsLong();
+  }
+
   /**
-   * Wakes the blocked consumers of groups in which a timeout or delay has ended. Does not block.
+   * Wakes the blocked consumers of groups in which a timeout or delay has ended, and all of them
+   * when the throttling has ended. Does not block.
    */
   public void wakeDue() {
+    if (!isThrottled() && hasThrottled.getAndSet(false)) {
+      names.values().forEach(EventGroup::wake);
+    }
     long now = clock.millis();
     names.values().forEach(group -> group.wakeIfDue(now));
   }
 
   private int limit() {
-    return bytes.get() < bytesMax.getAsLong() ? EVENTS_MAX : EVENTS_MIN;
+    if (!isThrottled()) {
+      return EVENTS_MAX;
+    }
+    hasThrottled.set(true);
+    return EVENTS_MIN;
   }
 
   // ---- finding groups

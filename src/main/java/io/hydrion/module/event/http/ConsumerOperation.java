@@ -192,7 +192,7 @@ record ConsumerOperation(
     if (field.equals("positions")) {
       require(
           values.isEmpty() == isSet(request, ALL_POSITIONS),
-          "name at least one position, or set all to select all parked events");
+          "name at least one position; to replay or discard every parked event, set all instead");
     } else if (field.equals("cursor") && values.isEmpty()) {
       return List.of("0");
     } else {

@@ -2,6 +2,7 @@ package io.hydrion.module.event.service;
 
 import static io.hydrion.execution.metrics.MetricFamily.gauge;
 
+import io.hydrion.execution.metrics.HealthWarning;
 import io.hydrion.execution.metrics.MetricFamily;
 import io.hydrion.execution.metrics.MetricSink;
 import io.hydrion.module.ModuleContext;
@@ -97,6 +98,19 @@ public final class GroupService {
   public long memory() {
     Opened current = opened;
     return current == null ? 0 : current.groups.bytes();
+  }
+
+  /** Returns a warning while the groups are throttled for lack of memory; else null. */
+  public @Nullable HealthWarning check() {
+    Opened current = opened;
+    return current == null || !current.groups.isThrottled()
+        ? null
+        : HealthWarning.warning(
+            "event-groups-memory",
+            "Pending and parked events take all the memory for consumer groups, so each group"
+                + " delivers only a few events at a time.",
+            "EVENT.GROUP LIST shows which groups have them. Acknowledge or discard those events,"
+                + " destroy unused groups, or raise maxmemory.");
   }
 
   /** Updates the metrics in the background, so that INFO never waits for the disk. */

@@ -140,6 +140,21 @@ class GroupCommandsTest {
   }
 
   @Test
+  void groupsAtTheirMemoryLimit_causeAWarning_whoseRemedyWorks() throws IOException {
+    run("EVENT.GROUP CREATE g TIMEOUT 600000");
+    for (int i = 0; i < 5; i++) {
+      run("EVENT.APPEND b" + i + " x" + " EVENT x".repeat(999));
+      run("EVENT.READGROUP g w COUNT 1000");
+    }
+    assertThat(run("INFO.WARNINGS")).doesNotContain("event-groups-memory");
+    run("CONFIG SET maxmemory 20mb");
+    assertThat(run("INFO.WARNINGS")).contains("event-groups-memory", "EVENT.GROUP LIST");
+    assertThat(run("EVENT.GROUP LIST")).contains("pending, 5000");
+    run("EVENT.GROUP DESTROY g");
+    assertThat(run("INFO.WARNINGS")).doesNotContain("event-groups-memory");
+  }
+
+  @Test
   void wrongArguments_areRefused() throws IOException {
     for (String options :
         List.of(

@@ -266,6 +266,22 @@ class EventGroupsTest {
   }
 
   @Test
+  void blockedConsumer_isWokenWhenOtherGroupsHaveFreedTheirMemory() throws IOException {
+    bytesMax = 0;
+    create(null, "", 0);
+    append("a", 10);
+    append("b", 1);
+    assertThat(read("slow", 100)).hasSize(10);
+    Delivery blocked = deliver("c", 1);
+    groups.wakeDue();
+    assertThat(blocked.signal()).isNotDone();
+    bytesMax = Long.MAX_VALUE;
+    groups.wakeDue();
+    assertThat(blocked.signal()).isDone();
+    assertThat(names(read("c", 1))).containsExactly("b0");
+  }
+
+  @Test
   void atTheLimitOfParkedEvents_aFailingEventIsRetried() throws IOException {
     bytesMax = 0;
     create("a", "", 2);
