@@ -128,14 +128,14 @@ public final class Casts {
   private static Vector toDoubles(Vector from, Scratch scratch) {
     long[] values = from.longs();
     double[] to = scratch.doubles();
-    double divisor = Decimals.power(from.type().scale());
-    if (from.type().scale() == 0) {
+    int scale = from.type().scale();
+    if (scale == 0) {
       for (int i = 0; i < from.size(); i++) {
         to[i] = values[i];
       }
     } else {
       for (int i = 0; i < from.size(); i++) {
-        to[i] = values[i] / divisor;
+        to[i] = Decimals.toDouble(values[i], scale);
       }
     }
     return Vector.ofDoubles(Type.F64, from.size(), to, from.nulls());
@@ -201,7 +201,7 @@ public final class Casts {
   private static double toDouble(Vector from, int row, Type to) {
     double value =
         switch (from.type().storage()) {
-          case LONG -> from.longs()[row] / (double) Decimals.power(from.type().scale());
+          case LONG -> Decimals.toDouble(from.longs()[row], from.type().scale());
           case DOUBLE -> from.doubles()[row];
           case BYTES -> {
             StringPool pool = from.pool();

@@ -33,6 +33,18 @@ public final class Decimals {
     return rest >= by - rest ? quotient + Long.signum(value) : quotient;
   }
 
+  /** Returns the double that is nearest to an unscaled value with a scale. */
+  public static double toDouble(long unscaled, int scale) {
+    return scale == 0 || isExactAsDouble(unscaled)
+        ? unscaled / (double) POWERS[scale]
+        : BigDecimal.valueOf(unscaled, scale).doubleValue(); // a division would round twice
+  }
+
+  /** Whether an integer is in the range in which a double holds all integers. */
+  public static boolean isExactAsDouble(long value) {
+    return value >= -(1L << 53) && value <= 1L << 53;
+  }
+
   /** The unscaled value of a number, rounded; fails if it has too many digits. */
   static long of(BigDecimal value, Type type) {
     // Check the number of integer digits first: 1e999999999 must not be expanded.

@@ -503,9 +503,13 @@ final class Program {
       Value value = compile(cast.value());
       long unit = Decimals.power(from.scale());
       emit(Operation.TO_DOUBLE, 0, unit);
-      return value.isEmpty()
-          ? value
-          : value.within(order(value.low, unit), order(value.high, unit));
+      if (value.isEmpty()) {
+        return value;
+      } else if (unit > 1
+          && !(Decimals.isExactAsDouble(value.low) && Decimals.isExactAsDouble(value.high))) {
+        throw new UnsupportedException("a float from a decimal of more than 15 digits");
+      }
+      return value.within(order(value.low, unit), order(value.high, unit));
     }
     if ((to.isInteger() || to.kind() == Kind.DECIMAL) && to.scale() >= from.scale()) {
       Value value = compile(cast.value());

@@ -36,7 +36,7 @@ record BoundValue(int oid, boolean isBinary, byte @Nullable [] bytes) {
   private static final Pattern UUID_DIGITS =
       Pattern.compile("^(\\w{8})(\\w{4})(\\w{4})(\\w{4})(\\w{12})$");
 
-  private static final Pattern OFFSET = Pattern.compile("^(.{16,30}?) ?(Z|[-+][\\d:]{2,8})$");
+  private static final Pattern OFFSET = Pattern.compile("^(.{10,30}?) ?(Z|[-+][\\d:]{2,8})$");
 
   /** Returns the type's name for TYPES of TABLE.SQL. */
   String kind() {

@@ -83,6 +83,7 @@ class SqlDriversTest extends StoreServers {
         SELECT $1, ? @ PARAMS 2 1 2 => 42601
         SELECT LEFT('abc', $1), SUBSTR('abc', $1), SUBSTRING('abc', $1, $1), ABS($1), POWER(2, $1), NULLIF(i, $1), COALESCE(f, $1), -$1 FROM t WHERE i = 1 @ PARAMS 1 2 => [[ab, bc, bc, 2, 4, 1, 0.5, -2]]
         SELECT $0 => 42601
+        SELECT i FROM t WHERE at = $1 AND at > $2 @ PARAMS 2 2026-01-02-01 2026-01-02+05:30 => [[1]]
         """);
   }
 
@@ -116,6 +117,18 @@ class SqlDriversTest extends StoreServers {
         """);
   }
 
+  /** psycopg2 writes floats into the statement, with up to 17 digits. */
+  @Test
+  void floatLiterals_keepTheirValue() {
+    check(
+        """
+        SELECT 9391.670189485865::float8, (-956.0342718892493)::float8 => [[9391.670189485865, -956.0342718892493]]
+        INSERT INTO t (i, f) VALUES (2, 123456789.12345679), (3, 956.0342718892493) => 2
+        SELECT f, f = 123456789.12345679 FROM t WHERE i = 2 => [[1.2345678912345679e+8, 1]]
+        SELECT COUNT(*) FROM t WHERE f = '956.0342718892493' AND f + 0 = 956.0342718892493 => [[1]]
+        """);
+  }
+
   @Test
   void describe_runsNothing() {
     check(
@@ -143,6 +156,7 @@ class SqlDriversTest extends StoreServers {
         SELECT $q$'$$$q$, E'\\\\x41'::bytea, 'NaN'::float, '1'::int2, 1::character varying, 't'::boolean => [['$$, A, nan, 1, 1, 1]]
         SELECT i FROM t WHERE b = '\\x41' AND b IN ('\\x41', '\\x42') AND ok = 't' AND d = ('2026-01-02 +02'::date) LIMIT ('1'::int4) => [[1]]
         SELECT i FROM t WHERE d = ('2026-01-02 +02') => [[1]]
+        SELECT i FROM t WHERE at = ('2026-01-02 -01') => [[1]]
         SELECT i FROM t WHERE at = '2026-01-02T02:00:00+01:00'::timestamptz AND at = TIMESTAMP WITH TIME ZONE '2026-01-02 00:00-01' AND at = CAST(at AS timestamp without time zone) => [[1]]
         SELECT floor(extract(epoch from at)/300)*300 AS "time" FROM t WHERE at BETWEEN '2026-01-02T00:59:59.5Z' AND '2026-01-02T03:00:00+02:00' GROUP BY 1 ORDER BY 1 => [[1767315600]]
         SELECT to_timestamp(0) + interval '5 minutes', stream, version, position, time, type, data, value, index FROM (VALUES (1, 2, 3, 4, 5, 6, 7, 8)) v (stream, version, position, time, type, data, value, index) => [[1970-01-01 00:05:00, 1, 2, 3, 4, 5, 6, 7, 8]]

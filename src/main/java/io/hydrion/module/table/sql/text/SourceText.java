@@ -27,16 +27,14 @@ public final class SourceText {
   private static final Pattern OFFSET = Pattern.compile(":[\\d.]++\\s*+[+-][0:]*+[1-9]");
   private static final Pattern HEX = Pattern.compile("\\\\x\\p{XDigit}*+");
 
-  /** What PostgreSQL's drivers append to a date: midnight, the client's offset, or both. */
-  private static final Pattern AFTER_DATE =
-      Pattern.compile("([ T]00:00[0:.]*+)? ?(Z|[+-][\\d:]++)?");
+  /** A date, to which PostgreSQL's drivers append midnight, the client's offset, or both. */
+  private static final Pattern DRIVER_DATE =
+      Pattern.compile("^(.{10})(?:[ T]00:00[0:.]*+)? ?(Z|[+-][\\d:]++)?\\z");
 
   private static final Pattern ELEMENT =
       Pattern.compile(
           "\\G(?:^\\{|(?!^),)\\s*+(?:\"((?:[^\"\\\\]++|\\\\.)*+)\"\\s*+|([^\"\\\\{},]++))",
           Pattern.DOTALL);
-
-  private static final int DATE_LENGTH = "2000-01-01".length();
 
   private SourceText() {}
 
@@ -103,14 +101,13 @@ public final class SourceText {
     if (type.equals(Type.TEXT) && Utf8.isValid(text, 0, text.length)) {
       return new Literal(type, text);
     }
-    int length = text.length;
-    if (type.equals(Type.DATE)
-        && length > DATE_LENGTH
-        && AFTER_DATE.matcher(Bytes.string(text, DATE_LENGTH, length - DATE_LENGTH)).matches()) {
-      length = DATE_LENGTH;
+    byte[] plain = text;
+    if (type.equals(Type.DATE) || type.equals(Type.TIMESTAMP)) {
+      String form = type.equals(Type.DATE) ? "$1" : "$1 00:00$2";
+      plain = Bytes.of(DRIVER_DATE.matcher(Bytes.string(text)).replaceFirst(form));
     }
     ColumnBuilder value = new ColumnBuilder(type, Budget.NONE);
-    ValueText.append(value, text, 0, length);
+    ValueText.append(value, plain, 0, plain.length);
     return new Literal(type, value.view().get(0));
   }
 
