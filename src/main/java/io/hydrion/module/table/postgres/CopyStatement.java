@@ -22,6 +22,10 @@ import org.jspecify.annotations.Nullable;
  * for one TABLE.LOAD and so adds all or none.
  */
 final class CopyStatement {
+  /** These leave TABLE.LOAD nothing to infer. Dates follow the session's DateStyle: ISO, MDY. */
+  private static final List<String> LOAD_OPTIONS =
+      List.of(
+          "XX", "FORMAT", "CSV", "HEADER", "DELIMITER", ",", "NULL", "", "DATEFORMAT", "%m/%d/%Y");
 
   private static final Pattern LINE = Pattern.compile("^line (\\d+)");
 
@@ -155,11 +159,11 @@ final class CopyStatement {
         reserve(decoder.memory() + memory.bytes() / 8);
       }
     }
-    List<String> words =
-        List.of("TABLE.LOAD", key, "XX", "FORMAT", "CSV", "HEADER", "DELIMITER", ",", "NULL", "");
     RespWriter command = new RespWriter();
-    command.array(words.size() + 1L);
-    words.forEach(word -> command.bulk(Bytes.utf8(word)));
+    command.array(LOAD_OPTIONS.size() + 3L);
+    command.bulk("TABLE.LOAD");
+    command.bulk(Bytes.utf8(key));
+    LOAD_OPTIONS.forEach(command::bulk);
     decoder.finish(command);
     return command;
   }

@@ -177,6 +177,15 @@ class PostgresProtocolTest extends PostgresFixture {
     check("COPY t TO STDOUT CSV", "H <1,a\n> <2,\n> <3,\"\"\n> c <COPY 3> ZI");
   }
 
+  @Test
+  void copyIn_readsTheMonthFirst_whateverTheOtherRowsAre() throws IOException {
+    check("CREATE OR REPLACE TABLE t (d date)", "<CREATE TABLE> ZI");
+    assertThat(copy("03/04/2026\n13/04/2026\n")).matches("E22... ZI");
+    assertThat(copy("03/04/2026\n")).isEqualTo("<COPY 1> ZI");
+    assertThat(copy("2026-05-06\n")).isEqualTo("<COPY 1> ZI");
+    check("COPY t TO STDOUT", "H <2026-03-04\n> <2026-05-06\n> c <COPY 2> ZI");
+  }
+
   private String copy(String data) throws IOException {
     check("COPY t FROM STDIN CSV", "G");
     return client.send('d', Bytes.of(data)).send('c').answers();
