@@ -38,7 +38,7 @@ class DeploymentCheckpointTest {
       BF.ADD seen x
       VADD vectors VALUES 2 1 0 x
       TABLE.CREATE sales SCHEMA 1 price I64
-      TABLE.APPLYVIEW prices "TABLE sales" price I64
+      TABLE.APPLYVIEW prices "TABLE sales" prices price I64 sales price I64
       FT.CREATE docs PREFIX 1 doc: SCHEMA title TEXT
       FUNCTION LOAD "#!lua name=lib\\nredis.register_function('one', function() return 1 end)"
       SCRIPT LOAD "return 1"
@@ -64,7 +64,7 @@ class DeploymentCheckpointTest {
       VADD vectors VALUES 2 0 1 y
       TABLE.INSERT sales ROWS 1 7
       TABLE.SQL 0 "DROP VIEW prices"
-      TABLE.APPLYVIEW later "TABLE sales" price I64
+      TABLE.APPLYVIEW later "TABLE sales" later price I64 sales price I64
       FT.DROPINDEX docs
       FT.CREATE more SCHEMA body TEXT
       FUNCTION FLUSH

@@ -30,7 +30,7 @@ class SearchTransferTest extends Deployments {
         "FT.CREATE i SCHEMA t TEXT",
         "FT.ALIASADD j i",
         "FT.DICTADD i word",
-        "TABLE.APPLYVIEW v TABLE\"t\" n I64",
+        "TABLE.APPLYVIEW v TABLE\"t\" v n I64 t n I64",
         "FT.SYNUPDATE i g x y",
         "HSET a t x",
         "HSET b t y");
@@ -76,7 +76,7 @@ class SearchTransferTest extends Deployments {
         "FT.DROPINDEX old DD",
         "_FT.DICTADD i c",
         "FT.DICTDEL i a",
-        "TABLE.APPLYVIEW v TABLE\"t\" n I64",
+        "TABLE.APPLYVIEW v TABLE\"t\" v n I64 t n I64",
         "FT.CREATE new SCHEMA t TAG");
     tool.finish();
     assertThat(result.get()).isTrue();

@@ -1,8 +1,6 @@
 package io.hydrion.module.table.service;
 
 import io.hydrion.execution.Request;
-import io.hydrion.module.table.Column;
-import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.SqlState;
@@ -18,16 +16,20 @@ import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.SourceCall;
 import io.hydrion.module.table.sql.text.SourceText;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.function.IntPredicate;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Plans the SQL of one command, with its views and table functions (decision 245). The handler
@@ -35,8 +37,12 @@ import java.util.stream.Stream;
  */
 final class SqlScope {
   /*
-   * The planner knows only tables, so a view or a function is given to it as an empty table with the right columns. In the resulting plan, plan() replaces each view by the plan of its own query.
+   * The planner knows only tables, so a view or a function is given to it as an empty table with the
+   * right columns. In the resulting plan, plan() replaces each view by the plan of its own query.
    * Once the whole plan shows what is needed of each function, load() reads the live data.
+   *
+   * A view's query may depend on the order of columns, as SELECT * in a UNION does. So the planner
+   * is shown the relations behind a view with the columns that they had at CREATE VIEW.
    */
 
   /**
@@ -86,11 +92,20 @@ final class SqlScope {
           "the tables behind a view must be among the keys of the query: '%s'",
           String.join("', '", missing));
     }
-    return plan(text, tables, tables, parameters);
+    return plan(text, tables, tables, parameters, null);
   }
 
-  /** Plans SQL that can name the {@code visible} ones of the command's tables. */
-  private Plan plan(String text, List<Scan> visible, List<Scan> tables, Parameters parameters) {
+  /**
+   * Plans SQL that can name the {@code visible} ones of the command's tables.
+   *
+   * @param owner the saved view whose query this is, or null
+   */
+  private Plan plan(
+      String text,
+      List<Scan> visible,
+      List<Scan> tables,
+      Parameters parameters,
+      @Nullable View owner) {
     List<Scan> scans = new ArrayList<>(visible);
     Map<Table, Plan> replacements = new HashMap<>();
     for (String name : Dependencies.names(text)) {
@@ -100,6 +115,7 @@ final class SqlScope {
         replacements.put(scans.getLast().table(), planView(view, tables));
       }
     }
+    Map<Table, Scan> altered = owner == null ? Map.of() : showAsSaved(scans, owner);
     Iterator<String> unusedNames =
         Stream.iterate(1, n -> n + 1)
             .map(n -> "#" + n)
@@ -116,9 +132,8 @@ final class SqlScope {
             });
     Function<String, Plan> planner =
         select -> {
-          Plan plan =
-              replace(
-                  Sql.plan(select, scans, parameters, query.now(), query.budget()), replacements);
+          Plan planned = Sql.plan(select, scans, parameters, query.now(), query.budget());
+          Plan plan = replace(readAltered(planned, altered), replacements);
           countOperators(plan, 1);
           return plan;
         };
@@ -127,13 +142,66 @@ final class SqlScope {
   }
 
   /**
+   * Replaces the relations whose columns have changed since CREATE VIEW by empty tables with their
+   * saved columns. Returns the replaced relations by those tables.
+   */
+  private static Map<Table, Scan> showAsSaved(List<Scan> scans, View view) {
+    Map<Table, Scan> altered = new HashMap<>();
+    scans.replaceAll(
+        scan -> {
+          if (view.columnsOf(scan.name()).equals(scan.fields())) {
+            return scan;
+          }
+          Table saved = Table.empty(view.schemaOf(scan.name()));
+          altered.put(saved, scan);
+          return new Scan(scan.name(), saved);
+        });
+    return altered;
+  }
+
+  /** Makes a plan read the relations that {@link #showAsSaved} has replaced, by column name. */
+  private static Plan readAltered(Plan plan, Map<Table, Scan> altered) {
+    if (altered.isEmpty()) {
+      return plan;
+    }
+    Map<Table, ScanUsage> usages = ScanUsage.of(plan);
+    return plan.replaceScans(
+        saved -> {
+          Scan current = altered.get(saved.table());
+          if (current == null) {
+            return saved;
+          }
+          BitSet used = Objects.requireNonNull(usages.get(saved.table())).columns();
+          return select(current, "'" + current.name() + "'", saved.fields(), used::get);
+        });
+  }
+
+  /** Returns the definition of a new view. */
+  View define(int database, String name, String select, List<Scan> tables) {
+    String text = withDeclaredColumns(select);
+    Map<String, List<Field>> columns = new LinkedHashMap<>();
+    columns.put(name, planDefinition(text, tables, null).fields());
+    for (String relation : Dependencies.names(text)) {
+      View view = dependencies.views.get(relation);
+      if (view != null) {
+        columns.put(relation, view.columnsOf(relation));
+      }
+    }
+    named(text, tables).forEach(table -> columns.put(table.name(), table.fields()));
+    return View.of(database, name, text, columns);
+  }
+
+  /**
    * Plans a view's query, which sees only the tables that it names exactly, whatever other keys the
    * command has.
    */
-  Plan planDefinition(String text, List<Scan> tables) {
+  private Plan planDefinition(String text, List<Scan> tables, @Nullable View owner) {
+    return plan(text, named(text, tables), tables, Parameters.of(List.of()), owner);
+  }
+
+  private static List<Scan> named(String text, List<Scan> tables) {
     Set<String> names = Set.copyOf(Dependencies.names(text));
-    List<Scan> named = tables.stream().filter(table -> names.contains(table.name())).toList();
-    return plan(text, named, tables, Parameters.of(List.of()));
+    return tables.stream().filter(table -> names.contains(table.name())).toList();
   }
 
   private Plan planView(View view, List<Scan> tables) {
@@ -144,7 +212,8 @@ final class SqlScope {
       throw readsItself(view.name());
     }
     try {
-      plan = savedColumns(planDefinition(view.query(), tables), view.schema());
+      Plan rows = planDefinition(view.query(), tables, view);
+      plan = select(rows, "the query", view.columnsOf(view.name()), column -> true);
     } catch (TableException e) {
       throw e.withMessage("in view '%s': %s", view.name(), String.valueOf(e.getMessage()));
     }
@@ -156,20 +225,27 @@ final class SqlScope {
     return SqlState.INVALID_OBJECT_DEFINITION.error("the view '%s' can't read itself", view);
   }
 
-  /** Selects the columns that a view was created with, since its tables may have been altered. */
-  private static Plan savedColumns(Plan plan, Schema saved) {
+  /**
+   * Selects saved columns from a plan by their names and types. Those that are not used are NULL.
+   *
+   * @param subject names the plan in the error for a missing column
+   */
+  private static Plan select(Plan plan, String subject, List<Field> saved, IntPredicate isUsed) {
     List<Field> fields = plan.fields();
     List<Expression> values = new ArrayList<>();
-    for (Column column : saved.columns()) {
-      int position = fields.indexOf(new Field(column.name(), column.type()));
-      if (position < 0) {
+    for (Field column : saved) {
+      int position = fields.indexOf(column);
+      if (!isUsed.test(values.size())) {
+        values.add(new Expression.Literal(column.type(), null));
+      } else if (position >= 0) {
+        values.add(new Expression.Input(position, column.type()));
+      } else {
         throw SqlState.INVALID_OBJECT_DEFINITION.error(
-            "the query no longer has a column '%s' of type %s; use CREATE OR REPLACE VIEW",
-            column.name(), column.type());
+            "%s no longer has a column '%s' of type %s; restore it, or use CREATE OR REPLACE VIEW",
+            subject, column.name(), column.type());
       }
-      values.add(new Expression.Input(position, column.type()));
     }
-    return new Plan.Project(plan, values, saved.columns().stream().map(Column::name).toList());
+    return new Plan.Project(plan, values, saved.stream().map(Field::name).toList());
   }
 
   private static int countOperators(Plan plan, int depth) {
@@ -198,7 +274,7 @@ final class SqlScope {
   }
 
   /** Returns a query in which the table functions declare the columns that they have now. */
-  String withDeclaredColumns(String text) {
+  private String withDeclaredColumns(String text) {
     return SourceCall.replaceAll(
             text,
             call -> {

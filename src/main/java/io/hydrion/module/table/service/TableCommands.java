@@ -126,7 +126,7 @@ public final class TableCommands {
             .event("table.apply")
             .run(refusing(TableChanges::apply)),
         row(View.KIND, -2, "table", SINCE, tables.catalog.flags())
-            .syntax("name [query column type [column type ...]]")
+            .syntax("name [query relation column type [relation column type ...]]")
             .acl("table", "write")
             .trait(CommandTrait.USES_DATABASE)
             .complexity("O(N), N = views")

@@ -13,26 +13,36 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A saved query with the columns that it had when it was created (decision 245). Its catalog entry
- * is the command {@code TABLE.APPLYVIEW name query column type ...}.
+ * A saved query, with the columns that it and the relations that it reads had when it was created
+ * (decision 245). A relation is a table or a view. The catalog entry is the command {@code
+ * TABLE.APPLYVIEW name query relation column type ...}.
  */
 public record View(CatalogEntry entry) {
   static final String KIND = "TABLE.APPLYVIEW";
 
   private static final int FIRST_COLUMN = 3;
 
-  static View of(int database, String name, String query, List<Field> columns) {
+  /**
+   * @param columns those of the view, and of each relation that its query names
+   */
+  static View of(int database, String name, String query, Map<String, List<Field>> columns) {
     SourceText.checkLength(query);
     if (name.isEmpty() || name.length() > Schema.NAME_MAX) {
       throw TableException.invalid("a view's name has 1 to %d characters", Schema.NAME_MAX);
     }
     List<String> words = new ArrayList<>(List.of(KIND, encode(name), encode(query)));
     columns.forEach(
-        column -> Collections.addAll(words, encode(column.name()), column.type().toString()));
+        (relation, fields) -> {
+          for (Field field : fields) {
+            Collections.addAll(
+                words, encode(relation), encode(field.name()), field.type().toString());
+          }
+        });
     View view = new View(new CatalogEntry(database, encode(name), List.of(words)));
     view.schema(); // checks the names of the columns
     return view;
@@ -67,11 +77,27 @@ public record View(CatalogEntry entry) {
 
   /** Returns the columns, all of which are nullable. */
   public Schema schema() {
+    return schemaOf(name());
+  }
+
+  /** Returns the saved columns of a relation, as nullable ones. */
+  Schema schemaOf(String relation) {
     Schema.Builder schema = Schema.builder();
-    for (int i = FIRST_COLUMN; i + 1 < words().size(); i += 2) {
-      schema.nullable(decode(words().get(i)), Type.parse(words().get(i + 1)));
-    }
+    columnsOf(relation).forEach(field -> schema.nullable(field.name(), field.type()));
     return schema.build();
+  }
+
+  /** Returns the saved columns of a relation, or of the view itself. */
+  List<Field> columnsOf(String relation) {
+    String wanted = encode(relation);
+    List<String> words = words();
+    List<Field> fields = new ArrayList<>();
+    for (int i = FIRST_COLUMN; i + 2 < words.size(); i += 3) {
+      if (words.get(i).equals(wanted)) {
+        fields.add(new Field(decode(words.get(i + 1)), Type.parse(words.get(i + 2))));
+      }
+    }
+    return fields;
   }
 
   List<String> words() {

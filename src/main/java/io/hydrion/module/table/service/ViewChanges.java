@@ -7,7 +7,6 @@ import io.hydrion.execution.Authorization;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
 import io.hydrion.memory.Budget;
-import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.Type;
@@ -24,8 +23,10 @@ import io.hydrion.store.Partition;
 import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.LongSummaryStatistics;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -97,8 +98,7 @@ record ViewChanges(TableService tables) {
           if (isTable.getAsBoolean()) {
             throw SqlState.DUPLICATE_TABLE.error("there is already a table '%s'", name);
           }
-          String text = scope.withDeclaredColumns(create.query());
-          return View.of(database, name, text, scope.planDefinition(text, scans).fields());
+          return scope.define(database, name, create.query(), scans);
         },
         (again, to, view) -> {
           if (isKept(again, create)) {
@@ -145,19 +145,19 @@ record ViewChanges(TableService tables) {
   /** Implements TABLE.APPLYVIEW, which stores a view, or drops it if only a name is given. */
   void apply(Request request, RespWriter out) {
     int argc = request.argc();
-    if ((argc > 2 && argc % 2 == 0)
-        || argc > 3 + 2 * Schema.COLUMNS_MAX
-        || request.byteCount() > BYTES_MAX) {
+    long bytes = request.byteCount() + 64L * argc;
+    if ((argc > 2 && argc % 3 != 0) || bytes > BYTES_MAX) {
       throw new CommandError(Errors.SYNTAX);
     }
-    request.budget().reserve(4L * request.byteCount());
+    request.budget().reserve(4 * bytes);
     String name = TableArguments.text(request, 1);
     TableAccess.require(Authorization.keys(request, true), name);
-    List<Field> columns = new ArrayList<>();
-    for (int i = 3; i < argc; i += 2) {
-      columns.add(
-          new Field(
-              TableArguments.text(request, i), Type.parse(TableArguments.text(request, i + 1))));
+    Map<String, List<Field>> columns = new LinkedHashMap<>();
+    for (int i = 3; i < argc; i += 3) {
+      Type type = Type.parse(TableArguments.text(request, i + 2));
+      columns
+          .computeIfAbsent(TableArguments.text(request, i), relation -> new ArrayList<>())
+          .add(new Field(TableArguments.text(request, i + 1), type));
     }
     View view =
         argc == 2

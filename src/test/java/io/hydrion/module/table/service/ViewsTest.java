@@ -121,7 +121,7 @@ class ViewsTest extends StoreServers {
         TABLE.CREATE v SCHEMA 1 n I64 => -ERR 'v' is a view…; TABLE.INSERT v ROWS 1 1 => -ERR 'v' is a view…
         RENAME t v
         [v] SELECT * FROM v => [[1]]
-        TABLE.APPLYVIEW v TABLE"w" n I64
+        TABLE.APPLYVIEW v TABLE"w" v n I64
         [] SELECT * FROM v => -ERR …the view 'v' can't read itself…
         [] DROP VIEW x CASCADE
         [] DROP VIEW v RESTRICT => -ERR other views read 'v'…
@@ -140,14 +140,35 @@ class ViewsTest extends StoreServers {
         TABLE.ALTER t ADD more I64 NULL
         [t] TABLE v => [[1, a]]
         TABLE.ALTER t RETYPE id F64
-        [t] TABLE v => -ERR in view 'v': the query no longer has a column 'id' of type I64…
+        [t] TABLE v => -ERR in view 'v': 't' no longer has a column 'id' of type I64…
         [t] CREATE OR REPLACE VIEW v AS SELECT * FROM t WHERE id = 1
         [t] TABLE v => [[1, a, null]]
         TABLE.ALTER t DROP id
-        [t] TABLE v => -ERR in view 'v': …'id' not found…
+        [t] TABLE v => -ERR in view 'v': 't' no longer has a column 'id' of type F64…
         DEL t
         [t] TABLE v => -ERR …
         [] DROP VIEW v
+        """);
+  }
+
+  @Test
+  void reorderedColumns_keepTheirMeaningInAView() {
+    check(
+        """
+        [p] CREATE TABLE p AS SELECT * FROM (VALUES (1, 20, 0), (2, 10, 0)) AS r (a, b, c) => 2
+        [p] CREATE VIEW renamed (x, y, z) AS SELECT * FROM p WHERE a = 1
+        [p] CREATE VIEW united AS SELECT 0 AS a, 0 AS b, 0 AS c UNION ALL TABLE p
+        [p] CREATE VIEW lowest AS SELECT b FROM (SELECT * FROM p ORDER BY 1 LIMIT 1)
+        [p] CREATE VIEW outermost (m, n, o) AS TABLE renamed
+        [p] CREATE OR REPLACE TABLE p AS SELECT 9 AS more, b, c, a FROM p => 2
+        [p] TABLE renamed => [[1, 20, 0]]
+        [p] SELECT sum(a), sum(b) FROM united => [[3, 30]]
+        [p] CREATE OR REPLACE VIEW renamed AS SELECT c AS z, b AS y, a AS x FROM p WHERE a = 2
+        [p] TABLE outermost => [[2, 10, 0]]
+        TABLE.ALTER p DROP c
+        [p] TABLE lowest => [[20]]
+        TABLE.ALTER p DROP a
+        [p] TABLE lowest => -ERR in view 'lowest': 'p' no longer has a column 'a'…
         """);
   }
 
@@ -411,8 +432,11 @@ class ViewsTest extends StoreServers {
     check("[t] CREATE VIEW v0 AS SELECT id FROM t");
     for (int i = 1; i < 1024; i++) {
       String query = "TABLE v%1$s UNION ALL TABLE v%1$s".formatted(i - 1);
-      assertThat(CommandTest.run(client, "TABLE.APPLYVIEW", "v" + i, query, "id", "I64"))
-          .isEqualTo("OK");
+      String[] command =
+          "TABLE.APPLYVIEW|v%1$s|%2$s|v%1$s|id|I64|v%3$s|id|I64"
+              .formatted(i, query, i - 1)
+              .split("\\|");
+      assertThat(CommandTest.run(client, command)).isEqualTo("OK");
     }
     check(
         """
