@@ -75,8 +75,8 @@ final class CatalogValues {
   /** Applies a function to the elements of an array that are not NULL. */
   static Object[] map(Object array, Function<Object, @Nullable Object> function) {
     Object[] mapped = ((Object[]) array).clone();
-Arrays.setAll(mapped, i -> mapped[i] == null ? null : function.apply(mapped[i]));
-return mapped;
+    Arrays.setAll(mapped, i -> mapped[i] == null ? null : function.apply(mapped[i]));
+    return mapped;
   }
 
   /** Parses the text of a value. The elements of an array remain strings. */

@@ -203,8 +203,8 @@ final class SelectPlan {
 
   private Object[] capture() {
     Object[] tuple = new Object[cursors.size()];
-Arrays.setAll(tuple, i -> cursors.get(i).row);
-return compiler.keep(tuple);
+    Arrays.setAll(tuple, i -> cursors.get(i).row);
+    return compiler.keep(tuple);
   }
 
   private void restore(Object[] tuple) {

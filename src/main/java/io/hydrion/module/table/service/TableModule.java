@@ -1,7 +1,5 @@
 package io.hydrion.module.table.service;
 
-import io.hydrion.module.table.postgres.PostgresPort;
-import io.hydrion.server.ModulePort;
 import static io.hydrion.config.DirectiveTypes.bool;
 import static io.hydrion.config.DirectiveTypes.integer;
 import static io.hydrion.execution.metrics.MetricFamily.counter;
@@ -16,6 +14,8 @@ import io.hydrion.execution.metrics.MetricSink;
 import io.hydrion.module.ModuleContext;
 import io.hydrion.module.ServerModule;
 import io.hydrion.module.table.gpu.GpuStatus;
+import io.hydrion.module.table.postgres.PostgresPort;
+import io.hydrion.server.ModulePort;
 import io.hydrion.store.object.ObjectType;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
@@ -70,10 +70,7 @@ public final class TableModule implements ServerModule {
     int port = context.environment().settings().get(POSTGRES_PORT);
     if (port != 0) {
       PostgresPort postgres =
-          new PostgresPort(
-              context,
-              Views.of(context)::keys,
-              POSTGRES_ALLOW_CLEARTEXT);
+          new PostgresPort(context, Views.of(context)::keys, POSTGRES_ALLOW_CLEARTEXT);
       context.addPort(new ModulePort("PostgreSQL", port, postgres::serve));
     }
   }
