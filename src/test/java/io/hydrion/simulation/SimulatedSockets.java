@@ -9,6 +9,7 @@ import io.hydrion.cluster.bus.ClusterBus.Kind;
 import io.hydrion.execution.Worker;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
+import io.hydrion.server.ModulePort;
 import io.hydrion.server.resp.RespServer;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Network;
@@ -199,7 +200,7 @@ public final class SimulatedSockets {
   }
 
   @Replaces(RespServer.class)
-  public static void listen(RespServer server) {}
+  public static void listen(RespServer server, List<ModulePort> ofModules) {}
 
   @Replaces(RespServer.class)
   public static void close(RespServer server) {

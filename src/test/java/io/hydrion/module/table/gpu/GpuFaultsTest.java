@@ -111,16 +111,15 @@ class GpuFaultsTest {
   private static HttpServerFixture server() {
     HttpServerFixture http = new HttpServerFixture();
     run(http, "TABLE.CREATE t SCHEMA 1 a I64");
-    run(http, "TABLE.INSERT t ROWS 3 5 6 7");
+    // A query on a smaller table would run immediately, without the GPU.
+    run(http, "TABLE.INSERT t ROWS 300 5 6 7" + " 0".repeat(297));
     run(http, "TABLE.PIN t GPU");
     return http;
   }
 
   private static void assertSumIsRight(HttpServerFixture http, String options) {
-    // Use a cursor, because otherwise a query on a small table would run immediately, without the
-    // GPU.
-    List<?> reply = (List<?>) run(http, SUM + options + " WITHCURSOR COUNT 5");
-    assertThat(((List<?>) reply.getFirst()).get(2)).isEqualTo(List.of(List.of(18L)));
+    List<?> reply = (List<?>) run(http, SUM + options);
+    assertThat(reply.get(2)).isEqualTo(List.of(List.of(18L)));
   }
 
   @ParameterizedTest
@@ -149,7 +148,7 @@ class GpuFaultsTest {
     try (HttpServerFixture http = server()) {
       assertSumIsRight(http, "");
       assertThat(info(http)).contains("gpu_state:ready", "gpu_queries:1");
-      run(http, "TABLE.QUERY 1 t GROUPBY 0 REDUCE COUNT_DISTINCT a WITHCURSOR COUNT 5");
+      run(http, "TABLE.QUERY 1 t GROUPBY 0 REDUCE COUNT_DISTINCT a");
       CudaDriver.setMemory(0);
       assertSumIsRight(http, "");
       CudaDriver.setMemory(1L << 32);

@@ -151,7 +151,8 @@ export function Sql({store, table}) {
       if (abort.signal.aborted) {
         setState({error: isChange && new Failure('ERR Stopped waiting. The statement may have run.')});
       } else {
-        setState({error: error.message === 'ERR no such key' ? new Failure(`ERR This store has no table ${keys.map(escaped).join(', or none named ')}.`) : error, place: placeOf(error)});
+        const [, missing] = /^ERR relation "(.*)" does not exist/.exec(error.message) ?? [];
+        setState({error: missing ? new Failure(`ERR This store has no table ${missing}.`) : error, place: placeOf(error)});
       }
     }
   };
