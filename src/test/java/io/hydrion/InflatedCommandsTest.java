@@ -8,9 +8,7 @@ import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.testing.CommandSamples;
 import io.hydrion.testing.CommandSamples.Call;
-import io.hydrion.testing.Integration;
 import io.hydrion.testing.Nightly;
-import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.io.File;
 import java.io.IOException;
@@ -26,7 +24,6 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.SplittableRandom;
 import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
@@ -39,7 +36,7 @@ import org.junit.jupiter.api.TestFactory;
  * memory, and four times the input may cost it at most eight times the CPU. {@code
  * -Dhydrion.commands} selects commands by a regular expression.
  */
-@Integration
+@Nightly
 class InflatedCommandsTest extends HostilePeersFixture {
   /**
    * The approximate size in bytes of an oversized command. Its cost is compared with that of a
@@ -62,24 +59,12 @@ class InflatedCommandsTest extends HostilePeersFixture {
 
   private final Map<String, List<List<String>>> setup = CommandSamples.setup("", "7", KEY_SIZE);
   private final Map<String, Long> nanosByThread = new HashMap<>();
-  private final SplittableRandom random = new SplittableRandom(TestSeed.get());
 
   /** The commands that restore the test keys for the command group under test. */
   private byte[] reset = Bytes.EMPTY;
 
-  /** Runs a sample of the test cases. The sampling rate is lower for Redis's own commands. */
   @TestFactory
-  Stream<DynamicTest> sampleOfOversizedCommands_takesLinearTime() throws IOException {
-    return walk(0.02, 0.08);
-  }
-
-  @Nightly
-  @TestFactory
-  Stream<DynamicTest> allOversizedCommands_takeLinearTime() throws IOException {
-    return walk(1, 1);
-  }
-
-  private Stream<DynamicTest> walk(double coreShare, double moduleShare) throws IOException {
+  Stream<DynamicTest> oversizedCommands_takeLinearTime() throws IOException {
     start(128);
     client.select(1);
     fill((int) (info("maxmemory_effective") / 2 / MB));
@@ -89,17 +74,10 @@ class InflatedCommandsTest extends HostilePeersFixture {
     }
     return commands.stream()
         .filter(command -> command.fullName().matches(System.getProperty("hydrion.commands", ".*")))
-        .map(
-            command -> {
-              double share =
-                  command.has(CommandFlags.MODULE) || command.name().contains(".")
-                      ? moduleShare
-                      : coreShare;
-              return DynamicTest.dynamicTest(command.fullName(), () -> inflate(command, share));
-            });
+        .map(command -> DynamicTest.dynamicTest(command.fullName(), () -> inflate(command)));
   }
 
-  private void inflate(CommandSpec command, double share) {
+  private void inflate(CommandSpec command) {
     prepareReset(command);
     List<String> tooCostly = new ArrayList<>();
     for (Call call :
@@ -107,12 +85,7 @@ class InflatedCommandsTest extends HostilePeersFixture {
             command,
             each -> !run(command, each.words(), InflatedCommandsTest::wallMillis).isError)) {
       inflations(command, call)
-          .forEach(
-              (name, bySize) -> {
-                if (random.nextDouble() < share) {
-                  check(command, call + ": " + name, bySize, tooCostly);
-                }
-              });
+          .forEach((name, bySize) -> check(command, call + ": " + name, bySize, tooCostly));
     }
     assertThat(tooCostly).isEmpty();
     send(Bytes.of("FLUSHDB\r\nSCRIPT FLUSH\r\nFUNCTION FLUSH\r\n"));

@@ -6,6 +6,7 @@ import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.security.tls.TestAuthority;
 import io.hydrion.testing.Integration;
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RawHttp2;
 import io.hydrion.testing.TestPorts;
 import io.hydrion.util.Bytes;
@@ -336,6 +337,7 @@ class SurvivalTest extends HostilePeersFixture {
 
   @ParameterizedTest
   @ValueSource(strings = {"resp EVENT.READ e", "http1 /streams/e?count=1", "grpc ReadStream"})
+  @Nightly
   void largeResponsesThatAreNotRead(String request) throws IOException {
     startMostlyFull();
     command("EVENT.APPEND e", new byte[6 * MB]); // larger than the kernel's socket buffers

@@ -11,6 +11,7 @@ import io.hydrion.persistence.snapshot.Snapshot;
 import io.hydrion.store.Defragmenter.Progress;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RandomCommands;
 import io.hydrion.testing.SnapshotFiles;
 import io.hydrion.testing.TestClient;
@@ -135,7 +136,7 @@ class DefragmentationTest {
 
   @ParameterizedTest
   @EnumSource
-  @Integration
+  @Nightly
   void largeValueThatHasShrunk_givesItsMemoryBack(Type type) {
     for (int i = 1; i <= 15_000; i++) {
       run(type.add, "k", i);
@@ -150,7 +151,7 @@ class DefragmentationTest {
 
   @ParameterizedTest
   @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "STRING")
-  @Integration
+  @Nightly
   void smallValuesAmongDeletedOnes_moveTogether(Type type) {
     for (int i = 1; i <= 40 * KEYS; i++) {
       run(type.add, "k" + random.nextInt(KEYS), i);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.Integration;
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import java.util.ArrayList;
@@ -140,7 +141,7 @@ class SetsTest extends CommandTest {
   }
 
   @Test
-  @Integration
+  @Nightly
   void largeSets_goThroughAllCommands_andAllMemoryComesBack() {
     long before = bytesInUse();
     List<String> members = numbered("member:", TestEffort.times(30_000));

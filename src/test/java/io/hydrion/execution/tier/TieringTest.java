@@ -111,7 +111,7 @@ class TieringTest extends StoreServers {
   }
 
   @Test
-  @Integration
+  @Nightly
   void allKeysStay_andAreListedOnce_whileMemoryStaysWithinTheLimit() {
     Hydrion server = startWith("");
     HydrionClient client = fill(server, "");
