@@ -1,7 +1,5 @@
 package io.hydrion.module.table.sql;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Table;
@@ -13,8 +11,6 @@ import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.format.CsvWriter;
 import io.hydrion.module.table.plan.Plan.Scan;
-import io.hydrion.module.table.sql.text.SqlStatements;
-import io.hydrion.module.table.sql.text.TableName;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -37,20 +33,12 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /** The same tables in our engine and in DuckDB, to compare what both answer. */
-public final class Duck implements AutoCloseable {
+public class Duck implements AutoCloseable {
   private final Connection connection = DriverManager.getConnection("jdbc:duckdb:");
   private final Statement duck = connection.createStatement();
   final Map<String, Table> tables = new TreeMap<>();
 
-  /** If not null, {@link #actual} also runs each query there. */
-  private final SqlPort port;
-
   public Duck() throws SQLException {
-    this(null);
-  }
-
-  Duck(SqlPort port) throws SQLException {
-    this.port = port;
     duck.execute("SET threads = 1");
     duck.execute("SET error_on_division_by_zero = false");
     duck.execute("SET ieee_floating_point_ops = false");
@@ -59,9 +47,6 @@ public final class Duck implements AutoCloseable {
 
   void add(String name, Table table) throws IOException, SQLException {
     tables.put(name, table);
-    if (port != null) {
-      port.add(name, table);
-    }
     StringBuilder columns = new StringBuilder();
     for (Column column : table.schema().columns()) {
       columns.append(columns.isEmpty() ? "" : ", ").append(quoted(column.name())).append(' ');
@@ -152,22 +137,7 @@ public final class Duck implements AutoCloseable {
 
   /** Runs a query in our engine and returns the rows as strings. */
   List<String> actual(String sql) {
-    if (port == null) {
-      return rows(execute(sql));
-    }
-    List<String> received;
-    try {
-      received = port.rows(sql);
-    } catch (SQLException e) {
-      execute(sql); // throws if the engine refuses the query too
-      throw new AssertionError("only the port refuses " + sql + ": " + e, e);
-    }
-    // With the same tables as the port, the query is not planned a second time.
-    List<String> names = SqlStatements.tables(sql).stream().map(TableName::name).toList();
-    assertThat(received.stream().sorted().toList())
-        .as("through the port: %s", sql)
-        .isEqualTo(rows(execute(sql, names)).stream().sorted().toList());
-    return received;
+    return rows(execute(sql));
   }
 
   /** Runs a query in our engine and returns the raw result. */
@@ -175,7 +145,7 @@ public final class Duck implements AutoCloseable {
     return execute(sql, tables.keySet());
   }
 
-  private Result execute(String sql, Collection<String> names) {
+  Result execute(String sql, Collection<String> names) {
     List<Scan> scans = names.stream().map(name -> new Scan(name, tables.get(name))).toList();
     return CpuEngine.execute(Sql.plan(sql, scans, List.of(), 0, new Budget()), Query.unlimited());
   }

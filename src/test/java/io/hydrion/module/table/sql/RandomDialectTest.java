@@ -228,7 +228,7 @@ class RandomDialectTest extends SqlPortFixture {
     int invalid = 0;
     for (int round = 0; round < TestEffort.times(1); round++) {
       random.setSeed(seed + round);
-      try (Duck duck = new Duck(port)) {
+      try (Duck duck = port.newDuck()) {
         addTables(duck);
         for (int i = 0; i < QUERIES; i++) {
           rules.put("word", List.of(words.get(random.nextInt(words.size()))));

@@ -75,7 +75,7 @@ class RandomSqlTest extends SqlPortFixture {
   @Test
   void describeAndExplain_takeAnyQuery() throws IOException, SQLException {
     Random random = new Random(TestSeed.get());
-    try (Duck duck = new Duck(port)) {
+    try (Duck duck = port.newDuck()) {
       duck.add("q", allTypes(random));
       RandomSql generator = new RandomSql(random, duck.tables);
       for (int i = TestEffort.times(5); i > 0; i--) {
@@ -117,7 +117,7 @@ class RandomSqlTest extends SqlPortFixture {
       }
       rows.column(0).appendValue(Bytes.utf8(text.toString()));
     }
-    try (Duck duck = new Duck(port)) {
+    try (Duck duck = port.newDuck()) {
       duck.add("t", Table.empty(rows.schema()).with(rows));
       for (String type : types.split(";", -1)) {
         String cast = "CAST(s AS " + type + ")";
@@ -196,7 +196,7 @@ class RandomSqlTest extends SqlPortFixture {
     for (int round = 0; round < rounds; round++) {
       // Seed each round separately, so that a failing round can be rerun on its own.
       Random random = new Random(seed + round);
-      try (Duck duck = new Duck(port)) {
+      try (Duck duck = port.newDuck()) {
         for (Table table : tables.apply(random)) {
           duck.add(TABLES.get(duck.tables.size()), table);
         }

@@ -10,6 +10,8 @@ import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.format.ArrowWriter;
 import io.hydrion.module.table.plan.Plan.Scan;
+import io.hydrion.module.table.sql.text.SqlStatements;
+import io.hydrion.module.table.sql.text.TableName;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.TestPorts;
@@ -56,6 +58,34 @@ final class SqlPort implements AutoCloseable {
     Statement statement = connections.get(statements++ % connections.size()).createStatement();
     statement.setEscapeProcessing(false);
     return statement;
+  }
+
+  /** Returns a {@link Duck} that also runs each query through this port, and compares the rows. */
+  Duck newDuck() throws SQLException {
+    return new Duck() {
+      @Override
+      void add(String name, Table table) throws IOException, SQLException {
+        super.add(name, table);
+        SqlPort.this.add(name, table);
+      }
+
+      @Override
+      List<String> actual(String sql) {
+        List<String> received;
+        try {
+          received = SqlPort.this.rows(sql);
+        } catch (SQLException e) {
+          execute(sql); // throws if the engine refuses the query too
+          throw new AssertionError("only the port refuses " + sql + ": " + e, e);
+        }
+        // With the same tables as the port, the query is not planned a second time.
+        List<String> names = SqlStatements.tables(sql).stream().map(TableName::name).toList();
+        assertThat(received.stream().sorted().toList())
+            .as("through the port: %s", sql)
+            .isEqualTo(rows(execute(sql, names)).stream().sorted().toList());
+        return received;
+      }
+    };
   }
 
   /** Copies a table to the server. */
