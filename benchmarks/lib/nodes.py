@@ -299,6 +299,7 @@ class Cluster:
 
     MODE = ["--cluster-enabled", "yes"]
     LIST_NODES = "NODES"
+    shard_tolerance = 1 # when all is well: how many nodes of the weakest shard may fail
 
     def __init__(self, name, command, size=6, args=(), timeout_ms=None):
         self.name, self.command = name, command
@@ -390,7 +391,10 @@ class Cluster:
         return [pair for pair in pairs if all(pair)]
 
     def await_replicas(self):
-        """Waits until each primary has a replica that follows it."""
+        """Waits until each primary has a replica that follows it, and that may take over."""
+        def in_sync(node):
+            return int(re.search(r"cluster_shard_tolerance:(-?\d+)", self.info(node))[1]) >= self.shard_tolerance
+
         def have():
             for node in self.nodes:
                 connection = Connection(node.address, 1)
@@ -403,6 +407,9 @@ class Cluster:
             return True
 
         self.until(have, "all have replicas")
+        # After a partition, a link that both ends call up may stay silent until TCP retransmits.
+        if not self.is_redis:
+            self.until(lambda: all(map(in_sync, self.nodes)), "the replicas are in sync")
         time.sleep(1) # replicas tell every second how far they are
 
     def slots(self, node):
@@ -439,6 +446,7 @@ class Group(Cluster):
 
     def __init__(self, name, command, args=(), has_witness=False):
         self.has_witness = has_witness
+        self.shard_tolerance = 1 if has_witness else 2
         super().__init__(name, command, 3, args)
 
     def start_node(self, number):
@@ -458,11 +466,6 @@ class Group(Cluster):
         self.owner()
         for node in self.nodes:
             self.until(lambda: node.call("SET", "probe", 1, port=PROXY_PORT), f"the proxy port of node {node.number} serves")
-
-    def await_replicas(self):
-        tolerance = f"cluster_shard_tolerance:{1 if self.has_witness else 2}"
-        self.until(lambda: all(tolerance in self.info(node) for node in self.nodes), "all replicas are in sync")
-        super().await_replicas()
 
     def client(self, timeout_s=1.0, port=SENTINEL_PORT):
         return GroupClient(self.nodes, timeout_s, port)
