@@ -260,6 +260,7 @@ class SurvivalTest extends HostilePeersFixture {
   }
 
   @TestFactory
+  @Nightly
   Stream<DynamicTest> commandsOfOneClient() throws IOException {
     String options =
         "--appendonly yes --appendfsync no --busy-reply-threshold 0 --notify-keyspace-events KEA"
@@ -390,6 +391,7 @@ class SurvivalTest extends HostilePeersFixture {
   }
 
   @Test
+  @Nightly
   void grpcMessagesThatNeverEnd_orInflate() throws IOException {
     startMostlyFull();
     byte[] incomplete = message(false, 16 * MB, new byte[16 * MB - 1]);

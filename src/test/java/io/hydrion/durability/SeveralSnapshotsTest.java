@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.engine.Engine;
 import io.hydrion.persistence.snapshot.Snapshot;
 import io.hydrion.store.Keyspace;
-import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RandomCommands;
 import io.hydrion.testing.SnapshotFiles;
 import io.hydrion.testing.TestClient;
@@ -68,7 +68,7 @@ class SeveralSnapshotsTest {
 
   @ParameterizedTest
   @CsvSource({"SETRANGE, 0", "JSON.SET, $"})
-  @Integration
+  @Nightly
   void veryLargeValuesThatAreAllDeleted_areNotAllKept(String command, String place) {
     SnapshotFiles files = new SnapshotFiles(engine, directory);
     TestClient client = new TestClient(engine);

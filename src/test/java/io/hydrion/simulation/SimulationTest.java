@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.simulation.Simulation.Scenario;
 import io.hydrion.testing.Integration;
+import io.hydrion.testing.NightlyRandom;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import java.io.File;
@@ -35,6 +36,7 @@ class SimulationTest {
   @TempDir private Path directory;
 
   @Test
+  @NightlyRandom
   void overlappingFaults_breakNoInvariant() throws Exception {
     long first = TestSeed.get();
 
@@ -55,12 +57,14 @@ class SimulationTest {
   }
 
   @Test
+  @NightlyRandom
   void rivalFounders_endInOneCluster() throws Exception {
     assertThat(simulate(Scenario.SEEDS, TestSeed.get(), 3 * runCount))
         .anyMatch(line -> line.matches(".*: [2-9] founders.*"));
   }
 
   @Test
+  @NightlyRandom
   void rivalFounders_endInOneReplicationGroup() throws Exception {
     int runs = 3 * runCount;
     assertThat(simulate(Scenario.SEEDS, -TestSeed.get() - runs, runs))
@@ -68,6 +72,7 @@ class SimulationTest {
   }
 
   @Test
+  @NightlyRandom
   void meetings_endInOneCluster_withAllSlots() throws Exception {
     simulate(Scenario.MEET, TestSeed.get(), 3 * runCount);
   }

@@ -12,6 +12,7 @@ import io.hydrion.store.Defragmenter.Progress;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.Nightly;
+import io.hydrion.testing.NightlyRandom;
 import io.hydrion.testing.RandomCommands;
 import io.hydrion.testing.SnapshotFiles;
 import io.hydrion.testing.TestClient;
@@ -164,7 +165,7 @@ class DefragmentationTest {
 
   @ParameterizedTest
   @EnumSource
-  @Integration
+  @NightlyRandom
   void snapshot_whileEverythingMovesAndChanges_hasItsMoment(Type type) {
     SnapshotFiles files = new SnapshotFiles(engine, directory);
     int next = 1;

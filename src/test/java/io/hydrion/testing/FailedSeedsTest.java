@@ -17,7 +17,7 @@ import org.junit.platform.engine.discovery.DiscoverySelectors;
 import org.junit.platform.launcher.listeners.TestExecutionSummary;
 
 /** Repeats each test of {@code failed-seeds.txt} with the seed that once made it fail. */
-@Integration
+@NightlyRandom
 class FailedSeedsTest {
   @TestFactory
   Stream<DynamicTest> seedThatFailed_passes() throws IOException {

@@ -10,6 +10,7 @@ import io.hydrion.persistence.rdb.MemoryFile;
 import io.hydrion.persistence.wal.WalDirectory;
 import io.hydrion.persistence.wal.WalReader;
 import io.hydrion.testing.Integration;
+import io.hydrion.testing.NightlyRandom;
 import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.util.Bytes;
@@ -147,6 +148,7 @@ class LogDamageTest {
 
   @ParameterizedTest
   @CsvSource({"true, false", "true, true", "false, false", "false, true"})
+  @NightlyRandom
   void everyBitFlipped_reportedOrAPrefix(boolean isWal, boolean isKilled) throws IOException {
     SimulatedDisk disk = written(isWal, true, isKilled);
     List<Path> files = logFiles(disk, isWal);

@@ -2,7 +2,7 @@ package io.hydrion.script.lua;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.hydrion.testing.Integration;
+import io.hydrion.testing.NightlyRandom;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import java.util.List;
@@ -11,7 +11,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Random programs print the same as on Debian's {@code lua5.1}. */
-@Integration
+@NightlyRandom
 class RandomProgramsTest {
   private final int programCount = TestEffort.times(10_000);
   private static final int BATCH = 500;

@@ -7,7 +7,7 @@ import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
-import io.hydrion.testing.Integration;
+import io.hydrion.testing.NightlyRandom;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * quotes and with colliding names. Either engine may reject a query, but if both accept it, the
  * results must match.
  */
-@Integration
+@NightlyRandom
 class RandomDialectTest extends SqlPortFixture {
   /**
    * The grammar of the random queries. Each line adds alternatives to a rule. The first alternative
