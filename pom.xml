@@ -46,9 +46,11 @@
 
     <!-- Which tests run, as a tag expression of JUnit. Those of the first tier have no tag. -->
     <groups>none()</groups>
-    <forkCount>2</forkCount>
-    <!-- More flags for the tests' JVMs. Short tests end before optimizing them would pay. -->
-    <test.jvm>-XX:TieredStopAtLevel=1</test.jvm>
+    <!-- Some tests wait, so there are more JVMs than a small machine has cores. -->
+    <forkCount>3</forkCount>
+    <!-- More flags for the tests' JVMs. Short tests end before optimizing them would pay, and they
+         take less CPU time with this collector. The nightly tests run with the server's, G1. -->
+    <test.jvm>-XX:TieredStopAtLevel=1 -XX:+UseParallelGC</test.jvm>
     <!-- JaCoCo puts its agent here. -->
     <argLine/>
   </properties>
@@ -615,7 +617,7 @@
             <arg>-XDstringConcat=inline</arg>
             <!-- The compiler ends before optimizing it would pay. -->
             <arg>-J-XX:TieredStopAtLevel=1</arg>
-            <arg>-J-XX:+UseSerialGC</arg>
+            <arg>-J-XX:+UseParallelGC</arg>
             <arg>-J-Xms1g</arg>
           </compilerArgs>
         </configuration>

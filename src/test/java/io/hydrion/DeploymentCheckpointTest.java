@@ -374,6 +374,7 @@ class DeploymentCheckpointTest {
   }
 
   @Test
+  @Integration
   void checkpoint_outlivesItsDeployment_andFitsOnlyEqualOnes() {
     DeploymentCheckpoint checkpoint;
     try (LocalDeployment first = start(0, 0)) {

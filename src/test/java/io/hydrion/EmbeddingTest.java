@@ -12,6 +12,7 @@ import io.hydrion.config.Config;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.Directives;
 import io.hydrion.testing.Descriptors;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.util.Bytes;
@@ -141,6 +142,7 @@ class EmbeddingTest {
   }
 
   @Test
+  @Integration
   void callersClock_isTheServersTime() {
     ManualClock clock = new ManualClock();
     try (Hydrion server = Hydrion.start(config(), clock)) {

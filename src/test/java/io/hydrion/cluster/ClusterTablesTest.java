@@ -59,6 +59,7 @@ class ClusterTablesTest extends TwoNodes {
   }
 
   @Test
+  @Integration
   void statements_runWhereTheirSlotIs() {
     assertThat(sql(first, "1", "a", "CREATE TABLE a AS SELECT 1 AS n")).isEqualTo("1");
     assertThat(sql(first, "2", "{a}2", "a", "CREATE TABLE \"{a}2\" AS TABLE a")).isEqualTo("1");

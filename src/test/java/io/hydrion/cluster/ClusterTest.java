@@ -420,6 +420,7 @@ class ClusterTest {
   }
 
   @Test
+  @Integration
   void lettuce_findsAllKeys() {
     RedisURI first = RedisURI.create("127.0.0.1", SERVERS.get(0).port());
     try (var client = io.lettuce.core.cluster.RedisClusterClient.create(first);

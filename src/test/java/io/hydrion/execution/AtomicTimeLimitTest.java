@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.util.time.Clock;
 import java.util.ArrayList;
@@ -130,6 +131,7 @@ class AtomicTimeLimitTest {
 
   @ParameterizedTest
   @MethodSource("cases")
+  @Integration
   void costlyCommand_failsWithoutAChange_onlyInATransactionOrScript(Case each) {
     play("CONFIG SET atomic-query-timeout 2000000000");
     each.setup.forEach(command -> assertThat(play(command)).doesNotStartWith("-"));

@@ -401,6 +401,7 @@ class LockedShardTest {
 
   @ParameterizedTest
   @CsvSource({"SINGLE, false", "SINGLE, true", "CLUSTER, false", "CLUSTER, true", "GROUP, true"})
+  @Integration
   void backgroundTasks_areDeferred_andFinishAfterwards(Topology topology, boolean isBusy)
       throws Exception {
     start(topology, "appendonly", "yes", "auto-aof-rewrite-min-size", "1gb");
@@ -446,6 +447,7 @@ class LockedShardTest {
   }
 
   @Test
+  @Integration
   void shutdownWithoutSaving_doesNotSaveHalfOfAScript() throws Exception {
     start(Topology.SINGLE, "save", "1 1");
     run("SET a 1");

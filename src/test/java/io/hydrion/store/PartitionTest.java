@@ -229,6 +229,7 @@ class PartitionTest {
   }
 
   @Test
+  @Integration
   void scan_whileKeysComeAndGo_missesNothingThatStays() {
     for (int round = 0; round < TestEffort.times(5); round++) {
       List<String> staying = new ArrayList<>();

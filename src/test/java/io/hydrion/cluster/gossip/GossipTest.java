@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
 import io.hydrion.cluster.topology.NodeInfo;
+import io.hydrion.testing.Integration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -11,6 +12,7 @@ import org.junit.jupiter.api.Test;
 class GossipTest {
   /** A new node must not tell everybody about each node that it learns of. */
   @Test
+  @Integration
   void joinAndCrash_reachAllNodes_withFewRumors() {
     GossipSimulation cluster = new GossipSimulation(30);
 

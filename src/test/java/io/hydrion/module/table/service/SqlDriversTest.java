@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.HydrionClient;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.StoreServers;
 import java.util.ArrayList;
 import java.util.List;
@@ -196,6 +197,7 @@ class SqlDriversTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void insert_mayBeLongerThanAQuery() {
     String rows =
         IntStream.range(0, 20_000)

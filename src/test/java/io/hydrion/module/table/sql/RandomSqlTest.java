@@ -48,6 +48,7 @@ class RandomSqlTest extends SqlPortFixture {
   }
 
   @Test
+  @Integration
   void eachFunctionOfTheList_hasTheAnswersOfDuckDb() throws IOException, SQLException {
     AtomicInteger next = new AtomicInteger();
     compare(
