@@ -12,9 +12,9 @@ import io.hydrion.server.LocalConnection;
 import io.hydrion.server.ModulePort;
 import io.hydrion.server.resp.RespServer;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.io.ClosingEventLoopGroup;
 import io.hydrion.util.io.Network;
 import io.netty.channel.IoHandlerFactory;
-import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.local.LocalIoHandler;
 import java.io.IOException;
 import java.net.ConnectException;
@@ -69,10 +69,10 @@ public final class SimulatedSockets {
    * Creates placeholder Netty event loops without selectors. They never get a task, so their
    * threads never start.
    */
-  @Replaces(MultiThreadIoEventLoopGroup.class)
-  public static MultiThreadIoEventLoopGroup construct(
+  @Replaces(ClosingEventLoopGroup.class)
+  public static ClosingEventLoopGroup construct(
       int count, ThreadFactory threads, IoHandlerFactory handlers) {
-    return new MultiThreadIoEventLoopGroup(1, threads, LocalIoHandler.newFactory());
+    return new ClosingEventLoopGroup(1, threads, LocalIoHandler.newFactory());
   }
 
   // ---- the cluster bus

@@ -8,6 +8,7 @@ import io.hydrion.memory.Copies;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.security.tls.Tls;
 import io.hydrion.util.io.Addresses;
+import io.hydrion.util.io.ClosingEventLoopGroup;
 import io.hydrion.util.io.ListenAddress;
 import io.hydrion.util.io.NameResolver;
 import io.hydrion.util.text.Printable;
@@ -22,7 +23,6 @@ import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.channel.ChannelPipeline;
-import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.SocketChannel;
@@ -148,7 +148,7 @@ public final class ClusterBus implements AutoCloseable {
   private final Clock clock;
   private final PeerAuthenticator authenticator;
   private final @Nullable Tls tls;
-  private final MultiThreadIoEventLoopGroup loops;
+  private final ClosingEventLoopGroup loops;
   private final AddressResolverGroup<?> names = NameResolver.SYSTEM.forNetty(LOOKUP_MILLIS);
   private final Map<Kind, Service> services = new ConcurrentHashMap<>();
   private final Map<String, Connection> connections = new ConcurrentHashMap<>();
@@ -169,7 +169,7 @@ public final class ClusterBus implements AutoCloseable {
     this.authenticator = authenticator;
     this.tls = tls;
     loops =
-        new MultiThreadIoEventLoopGroup(
+        new ClosingEventLoopGroup(
             1, new DefaultThreadFactory("hydrion-bus", true), NioIoHandler.newFactory());
   }
 

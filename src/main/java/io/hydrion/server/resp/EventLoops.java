@@ -2,11 +2,11 @@ package io.hydrion.server.resp;
 
 import io.hydrion.util.NonBlockingThreads;
 import io.hydrion.util.io.Addresses;
+import io.hydrion.util.io.ClosingEventLoopGroup;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.EventLoop;
 import io.netty.channel.IoHandlerFactory;
-import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,7 +18,7 @@ import java.util.concurrent.atomic.AtomicInteger;
  * <p>Clients on this machine need cores too, so they can be kept to the first few loops. With more
  * busy threads than cores, a reply would wait for a time slice of the scheduler (decision 218).
  */
-final class EventLoops extends MultiThreadIoEventLoopGroup {
+final class EventLoops extends ClosingEventLoopGroup {
   private final List<EventLoop> localLoops = new ArrayList<>();
   private final AtomicInteger localConnections = new AtomicInteger();
 

@@ -30,6 +30,7 @@ import io.hydrion.server.ModulePort;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.NonBlockingThreads;
 import io.hydrion.util.io.Addresses;
+import io.hydrion.util.io.ClosingEventLoopGroup;
 import io.hydrion.util.io.ListenAddress;
 import io.hydrion.util.io.NameResolver;
 import io.hydrion.util.io.OsErrors;
@@ -51,7 +52,6 @@ import io.netty.channel.DefaultChannelId;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.IoHandlerFactory;
-import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.ServerChannel;
 import io.netty.channel.epoll.Epoll;
 import io.netty.util.concurrent.DefaultThreadFactory;
@@ -200,7 +200,7 @@ public final class RespServer implements AutoCloseable {
     boolean made = false;
     try {
       EventLoopGroup group =
-          new MultiThreadIoEventLoopGroup(
+          new ClosingEventLoopGroup(
               1, NonBlockingThreads.factory(new DefaultThreadFactory(name)), transport.handlers());
       made = true;
       return group;

@@ -16,6 +16,8 @@ import io.hydrion.testing.Integration;
 import io.hydrion.testing.LogLines;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestDns;
+import io.netty.util.concurrent.EventExecutor;
+import io.netty.util.internal.ThreadExecutorMap;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -83,6 +85,32 @@ class ClusterBusTest {
       assertThat(text(answers.get(i).get())).isEqualTo("to you " + i);
     }
     assertThat(text(ask(b, a, Kind.HELLO, "me").get())).isEqualTo("to me");
+  }
+
+  @Test
+  void close_whileTheEventLoopRunsATask_freesThePort_andEndsTheConnections() throws Exception {
+    ClusterBus a = bus("secret", null);
+    ClusterBus b = bus("secret", null);
+    int port = b.port();
+    CompletableFuture<Void> isRunning = new CompletableFuture<>();
+    b.serve(
+        Kind.HELLO,
+        _ -> {
+          EventExecutor loop = ThreadExecutorMap.currentExecutor();
+          loop.execute(
+              () -> {
+                isRunning.complete(null);
+                await().until(loop::isShuttingDown);
+              });
+          return new CompletableFuture<>();
+        });
+    CompletableFuture<byte[]> answer = ask(a, b, Kind.HELLO, "you");
+    isRunning.get();
+
+    b.close();
+
+    a.listen(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
+    assertThatThrownBy(answer::get).hasCauseInstanceOf(IOException.class);
   }
 
   @Test
