@@ -5,6 +5,14 @@ import re
 RESULTS = pathlib.Path(__file__).resolve().parent.parent / "results"
 # The title of each group of bars, and for each bar its label, report and row.
 GROUPS = {
+    "One command at a time": [
+        ("GET and SET, 500 clients", "unpipelined", "500"),
+        ("GET and SET, 50 clients", "unpipelined", "50"),
+        ("with the append log, 500 clients", "unpipelined", "500-log"),
+        ("GET alone, from redis-benchmark", "get-set-valkey", "get-p1"),
+        ("values of 100 KB, 50 clients", "unpipelined", "50-100k"),
+        ("mixed sizes and TTLs, 500 clients", "latency-curve", "µs of CPU per request"),
+        ("a new connection", "sizes", "connect")],
     "In pipelines": [
         ("GET, 64 at a time", "get-set-valkey", "get-p64"),
         ("SET, 64 at a time", "get-set-valkey", "set-p64"),
@@ -14,13 +22,6 @@ GROUPS = {
         ("SET in a full cache, 16 at a time", "production", "set-full-p16"),
         ("GET of 1 KB, 16 at a time", "sizes", "get-1k"),
         ("SET of 1 KB, 16 at a time", "sizes", "set-1k")],
-    "One command at a time": [
-        ("GET and SET, 500 clients", "unpipelined", "500"),
-        ("GET and SET, 50 clients", "unpipelined", "50"),
-        ("with the append log, 500 clients", "unpipelined", "500-log"),
-        ("values of 100 KB, 50 clients", "unpipelined", "50-100k"),
-        ("mixed sizes and TTLs, 500 clients", "latency-curve", "µs of CPU per request"),
-        ("a new connection", "sizes", "connect")],
 }
 WIDTH, LEFT, RIGHT, ROW = 720, 270, 60, 18
 BETTER, LEVEL, WORSE = "#0072b2", "#999999", "#d55e00"
@@ -59,7 +60,7 @@ def main():
             text(WIDTH - 12, y, f"{ratio:.2f}", ' text-anchor="end"')
         shapes.append(f'<path d="M{LEFT + scale:.0f} {y + 6}v{-len(bars) * ROW - 3}" stroke="#222"/>')
     y += ROW + 10
-    text(12, y, "Warm servers on one core; values of 64 bytes unless stated. Bars are medians; thin lines span all rounds.")
+    text(12, y, "Warm servers on one core; small values unless stated. Bars are medians; thin lines span all rounds.")
     (RESULTS / "chart.svg").write_text("\n".join([
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{y + 14}" '
         'font-family="sans-serif" font-size="13" fill="#222">',
