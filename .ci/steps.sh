@@ -124,7 +124,8 @@ run_step() {
   (
     set -e
     # The README's command must work before anything is installed.
-    [ "$step" = verify ] || once install_programs
+    # A step in the background may be installing too, so the steps take turns.
+    [ "$step" = verify ] || { flock 9; once install_programs 9>&-; } 9>"$work/install.lock"
     "$step"
   ) </dev/null >"$logs/$step.log" 2>&1
   status=$?
