@@ -200,8 +200,10 @@ final class ShardFailover {
     }
     Heartbeat own = requireNonNull(state.report);
     boolean needsAll = !nodes.rules().mayLose() || !(own.hasAppendLog() || own.acceptsLoss());
+    Node fuller = longestLog(this::hasMore);
     return topology.replicas(primary.id()).stream()
         .filter(replica -> mayHaveMore(replica, own))
+        .filter(replica -> fuller == null || !isOutranked(replica, fuller))
         .filter(
             replica ->
                 own.offset() == Heartbeat.LOADING
@@ -210,6 +212,13 @@ final class ShardFailover {
                         : nodes.offset(replica.id()) == Heartbeat.LOADING
                             || (needsAll && !hasReportedSinceRestart(replica))))
         .toList();
+  }
+
+  /** Whether a replica cannot have a longer log than another one, whatever it may report. */
+  private boolean isOutranked(Node replica, Node other) {
+    return !replica.equals(other)
+        && !replica.isInSync()
+        && replica.departureOffset() <= sharedOffset(other);
   }
 
   /** Whether a restarted primary may have lost writes that a replica once had. */

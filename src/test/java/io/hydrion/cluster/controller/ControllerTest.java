@@ -1049,6 +1049,42 @@ class ControllerTest {
     assertThat(topology.possibleLosses()).isEmpty();
   }
 
+  /** node2 fails at offset 100. Then node0 dies at 200, and so does its successor node1. */
+  @ParameterizedTest
+  @CsvSource({"150, true", "100, true", "99, false"})
+  void restartedPrimary_waitsForAReplicaThatFailedEarlier_onlyIfThatMayHaveTheLongestLog(
+      long savedOffset, boolean recovers) throws Exception {
+    startTrio();
+    logged.clear();
+    alive.remove("node2");
+    following.remove("node2");
+    run(3);
+    data.put("node0", new Data(200, true));
+    data.put("node1", new Data(200, true));
+    run(1);
+    alive.remove("node0");
+    following.remove("node0");
+    run(3);
+    assertServes("node1");
+    killAll();
+
+    restart("node1", 0, false);
+    lossy.add("node1");
+    run(3);
+    restartAfterPowerCut("node0", savedOffset);
+    run(10);
+
+    if (recovers) {
+      assertServes("node0");
+      assertThat(topology.possibleLosses()).hasSize(1);
+    } else {
+      assertThat(controller.problems(topology, now))
+          .singleElement()
+          .asString()
+          .contains("CLUSTER FORGET node2");
+    }
+  }
+
   @Test
   void primaryWithoutReplicas_recoversOnceItHasLoadedItsFiles() throws Exception {
     controller.setRules(rules(0, false, true));
