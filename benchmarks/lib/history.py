@@ -9,6 +9,7 @@ import signal
 import tempfile
 import threading
 import time
+import traceback
 
 from common import fail, say
 from nodes import PRIMARY_NAME, PROXY_PORT, SENTINEL_PORT, Cluster, Group, GroupClient, Node, slot_of
@@ -228,6 +229,7 @@ class History:
 
     def run(self):
         """Returns 0 when all that the clients saw was as promised."""
+        threading.excepthook = lambda e: self.problems.append(f"{e.thread} has crashed: " + "".join(traceback.format_exception(e.exc_value)))
         with contextlib.closing(self.cluster) as c:
             began_s = time.monotonic()
             try:
@@ -258,14 +260,16 @@ class History:
         clients = [*writers, *tellers, creator, *scanners]
         for each in clients:
             each.start()
-        while time.monotonic() < end_s and not self.problems:
-            time.sleep(self.random.uniform(0.5, 2))
-            self.disturb()
-            c.until(lambda: all(w.wrote_s > self.faults[-1][1] for w in writers), "all clients write again", RECOVERY_S)
-        for each in clients:
-            each.is_over = True
-        for each in clients:
-            each.join()
+        try:
+            while time.monotonic() < end_s and not self.problems:
+                time.sleep(self.random.uniform(0.5, 2))
+                self.disturb()
+                c.until(lambda: all(w.wrote_s > self.faults[-1][1] for w in writers), "all clients write again", RECOVERY_S)
+        finally: # no client may outlive the cluster's network
+            for each in clients:
+                each.is_over = True
+            for each in clients:
+                each.join()
         with contextlib.closing(c.client(10)) as client:
             for writer in writers:
                 self.check(writer, client)
