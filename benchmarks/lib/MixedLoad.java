@@ -122,6 +122,9 @@ final class MixedLoad {
         channel.register(selector, SelectionKey.OP_READ, c);
         idle.add(c);
       }
+      // Otherwise the first collection of a round would copy the histograms. That takes tens of
+      // milliseconds, which would count as the server's latency.
+      System.gc();
       if (ROUNDS) {
         while (System.in.read() == '\n') {
           System.out.println(runRound(selector, rate, warmS, seconds));
