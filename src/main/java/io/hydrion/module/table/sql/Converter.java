@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.apache.calcite.plan.RelOptCluster;
+import org.apache.calcite.plan.RelOptUtil;
 import org.apache.calcite.prepare.Prepare;
 import org.apache.calcite.rel.RelHomogeneousShuttle;
 import org.apache.calcite.rel.RelNode;
@@ -18,6 +19,8 @@ import org.apache.calcite.rel.core.Filter;
 import org.apache.calcite.rel.core.Project;
 import org.apache.calcite.rel.core.RelFactories;
 import org.apache.calcite.rel.logical.LogicalProject;
+import org.apache.calcite.rel.type.RelDataTypeFactory;
+import org.apache.calcite.rel.type.RelDataTypeField;
 import org.apache.calcite.rex.RexDynamicParam;
 import org.apache.calcite.rex.RexNode;
 import org.apache.calcite.rex.RexShuttle;
@@ -98,12 +101,28 @@ final class Converter extends SqlToRelConverter {
       ImmutableBitSet keys,
       ImmutableList<ImmutableBitSet> sets,
       List<AggregateCall> calls) {
-    RelNode aggregate = super.createAggregate(board, keys, sets, calls);
+    RelNode aggregate = keepNullable(super.createAggregate(board, keys, sets, calls), calls);
     Grouping grouping = groupings.peek();
     if (grouping != null && grouping.board == board) {
       grouping.aggregate = aggregate;
     }
     return aggregate;
+  }
+
+  /**
+   * Casts an aggregate's results to nullable types wherever the validator has declared them so.
+   * Calcite refers to them with the declared types, but derives the node's types anew. The two
+   * differ, for example, for the SUM of a NOT NULL key that one of the grouping sets lacks.
+   */
+  private RelNode keepNullable(RelNode aggregate, List<AggregateCall> calls) {
+    int firstCall = aggregate.getRowType().getFieldCount() - calls.size();
+    RelDataTypeFactory.Builder row = typeFactory.builder();
+    for (RelDataTypeField field : aggregate.getRowType().getFieldList()) {
+      int call = field.getIndex() - firstCall;
+      boolean isDeclaredNullable = call >= 0 && calls.get(call).getType().isNullable();
+      row.add(field).nullable(isDeclaredNullable || field.getType().isNullable());
+    }
+    return RelOptUtil.createCastRel(aggregate, row.build(), false);
   }
 
   @Override

@@ -147,6 +147,10 @@ class SqlTest {
             + " people.boss)",
         "SELECT id FROM people WHERE pay >= ALL (SELECT pay FROM people WHERE pay IS NOT NULL)",
         "SELECT id FROM people WHERE pay > ANY (SELECT pay FROM people)",
+        "SELECT id FROM people WHERE id >= ANY (SELECT SUM(task) FROM tasks WHERE person = id"
+            + " GROUP BY GROUPING SETS ((task), (person)) HAVING COUNT(*) < 2)",
+        "SELECT id, (SELECT COUNT(m) FROM (SELECT MAX(task) AS m FROM tasks WHERE person = id"
+            + " GROUP BY kind, ROLLUP (task) HAVING COUNT(*) < 2)) FROM people",
         "SELECT (SELECT name FROM people WHERE id = 1), (SELECT name FROM people WHERE id = 77)",
         "SELECT x, COUNT(*) FROM (SELECT rank % 2 AS x FROM people) t GROUP BY x",
         "WITH t AS (SELECT kind, SUM(hours) AS h FROM tasks GROUP BY kind)"
