@@ -51,12 +51,15 @@ public final class Quarantine {
   private static final long CHECK_MILLIS = 10_000;
 
   /**
-   * The delay before a failed quarantine is retried. On a full disk, each attempt temporarily uses
+   * The delay before a failed quarantine is retried. It starts short, because a replica cannot sync
+   * meanwhile. It doubles with each failure, because on a full disk, each attempt temporarily uses
    * up free space that the logs need.
    */
-  private static final long RETRY_MILLIS = 30_000;
+  private static final long RETRY_MILLIS_MIN = 1000;
 
-  private record Failure(String reason, long atMillis) {}
+  private static final long RETRY_MILLIS_MAX = 30_000;
+
+  private record Failure(String reason, long atMillis, long retryMillis) {}
 
   private final ServerContext context;
   private final Settings settings;
@@ -109,7 +112,7 @@ public final class Quarantine {
    * node". Returns null if there was no such failure.
    */
   public @Nullable String problem() {
-    Failure last = recentFailure(3 * RETRY_MILLIS);
+    Failure last = recentFailure();
     return last == null
         ? null
         : "has data that no other node may have, and cannot quarantine it (%s). Free space in its directory, or discard the data with CONFIG SET cluster-quarantine-seconds 0."
@@ -120,12 +123,17 @@ public final class Quarantine {
    * Returns whether writing a quarantine file failed recently, so that the next attempt must wait.
    */
   public boolean isBackingOff() {
-    return recentFailure(RETRY_MILLIS) != null;
+    Failure last = failure;
+    return last != null && ageMillis(last) < last.retryMillis;
   }
 
-  private @Nullable Failure recentFailure(long millis) {
+  private @Nullable Failure recentFailure() {
     Failure last = failure;
-    return last != null && context.clock().monotonicMillis() - last.atMillis < millis ? last : null;
+    return last != null && ageMillis(last) < 3 * RETRY_MILLIS_MAX ? last : null;
+  }
+
+  private long ageMillis(Failure last) {
+    return context.clock().monotonicMillis() - last.atMillis;
   }
 
   /**
@@ -172,7 +180,10 @@ public final class Quarantine {
     } catch (IOException e) {
       snapshots.deleteQuietly(unfinished);
       if (!isAborted.getAsBoolean()) {
-        failure = new Failure(OsErrors.text(e), context.clock().monotonicMillis());
+        Failure last = recentFailure();
+        long retryMillis =
+            last == null ? RETRY_MILLIS_MIN : Math.min(2 * last.retryMillis, RETRY_MILLIS_MAX);
+        failure = new Failure(OsErrors.text(e), context.clock().monotonicMillis(), retryMillis);
         LOG.error("This node {}", problem());
       }
       throw e;
