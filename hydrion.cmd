@@ -33,7 +33,7 @@ if "%command%"=="build" exit /b 0
 set "flags=-XX:+UseSerialGC -XX:TieredStopAtLevel=1"
 for %%c in (stress backup restore import table) do if "%command%"=="%%c" set "flags="
 if not "%command%"=="server" if not "%command%"=="serve" goto start
-set "flags=-XX:+UseG1GC -Xms32m -Xmn16m -XX:G1HeapRegionSize=1m -XX:MaxRAMPercentage=80 -XX:+ExplicitGCInvokesConcurrent"
+set "flags=-XX:+UseG1GC -Xms48m -Xmn16m -XX:G1HeapRegionSize=1m -XX:MaxRAMPercentage=80 -XX:+ExplicitGCInvokesConcurrent"
 set "flags=%flags% -XX:MinHeapFreeRatio=5 -XX:MaxHeapFreeRatio=20 -XX:GCTimeRatio=1"
 :next_argument
 shift
