@@ -27,6 +27,9 @@ final class Script {
   /** The script's LRU stamp; higher means more recently used. Approximate under concurrent use. */
   long lastUse;
 
+  /** The LRU stamp by which the script is ordered in the cache's eviction queue. */
+  long queuedUse;
+
   Script(
       String sha, ByteKey body, Chunk chunk, @Nullable Set<ScriptFlag> flags, ScriptTraits traits) {
     this.sha = sha;

@@ -12,6 +12,8 @@ import java.util.Comparator;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.PriorityQueue;
+import java.util.Queue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
@@ -43,7 +45,14 @@ final class ScriptCache {
   private final Map<String, Script> bySha = new ConcurrentHashMap<>();
   private final Map<ByteKey, Script> byBody = new ConcurrentHashMap<>();
   private final AtomicLong evicted = new AtomicLong();
-  private int evaluated;
+
+  /**
+   * The scripts that can be evicted. A use takes no lock, so it leaves a script in its place until
+   * an eviction reaches it.
+   */
+  private final Queue<Script> evaluated =
+      new PriorityQueue<>(Comparator.comparingLong(script -> script.queuedUse));
+
   private long evaluatedBytes;
   private volatile long codeBytes;
   private long uses;
@@ -92,17 +101,20 @@ final class ScriptCache {
       script.lastUse = ++uses;
       if (!forGood) {
         long space = share(EVALUATED_SHARE) - script.chunk.bytes();
-        while (evaluated >= EVALUATED_MAX || (evaluated > 0 && evaluatedBytes > space)) {
+        while (evaluated.size() >= EVALUATED_MAX
+            || (!evaluated.isEmpty() && evaluatedBytes > space)) {
           evictOne();
         }
-        countEvaluated(script, 1);
+        enqueue(script);
+        evaluatedBytes += script.chunk.bytes();
       }
       byBody.put(body, script);
       bySha.put(script.sha, script);
       codeBytes += script.chunk.bytes();
     } else if (forGood && script.isTransient) {
       script.isTransient = false;
-      countEvaluated(script, -1);
+      evaluated.remove(script);
+      evaluatedBytes -= script.chunk.bytes();
     }
     return script;
   }
@@ -111,24 +123,24 @@ final class ScriptCache {
     return Math.max(SHARE_MIN, memoryLimit.getAsLong() / parts);
   }
 
-  private void countEvaluated(Script script, int change) {
-    evaluated += change;
-    evaluatedBytes += change * script.chunk.bytes();
+  private void enqueue(Script script) {
+    script.queuedUse = script.lastUse;
+    evaluated.add(script);
   }
 
   /** Evicts the least recently used script. */
   private void evictOne() {
-    bySha.values().stream()
-        .filter(script -> script.isTransient)
-        .min(Comparator.comparingLong(script -> script.lastUse))
-        .ifPresent(
-            script -> {
-              bySha.remove(script.sha);
-              byBody.remove(script.body);
-              codeBytes -= script.chunk.bytes();
-              countEvaluated(script, -1);
-              evicted.incrementAndGet();
-            });
+    Script script = evaluated.remove();
+    // The bound matters only if other threads keep using all of the scripts meanwhile.
+    for (int i = 0; i < EVALUATED_MAX && script.queuedUse != script.lastUse; i++) {
+      enqueue(script);
+      script = evaluated.remove();
+    }
+    bySha.remove(script.sha);
+    byBody.remove(script.body);
+    codeBytes -= script.chunk.bytes();
+    evaluatedBytes -= script.chunk.bytes();
+    evicted.incrementAndGet();
   }
 
   private Script parse(ByteKey body) throws InvalidScriptException {
@@ -152,7 +164,7 @@ final class ScriptCache {
   synchronized void clear() {
     bySha.clear();
     byBody.clear();
-    evaluated = 0;
+    evaluated.clear();
     evaluatedBytes = 0;
     codeBytes = 0;
   }
