@@ -543,6 +543,21 @@ class FullCacheTest extends FullCacheFixture {
     }
   }
 
+  /** A collection shows which strings are live. The used heap includes those already. */
+  @Test
+  void scriptsStringsThatSurviveACollection_areNotCountedTwice() throws IOException {
+    start(true, "--maxmemory 100% --maxmemory-policy volatile-lru");
+    fill();
+    String script =
+        """
+        local kept = {}
+        for i = 1, 1000 do kept[i] = string.rep('x', 32000) end
+        for i = 1, 20000 do string.rep('x', 1000) end
+        return #kept
+        """;
+    assertThat(client.eval(script)).isEqualTo(1000L);
+  }
+
   /**
    * No single argument is long enough to trigger a memory check, but together the arguments could
    * overflow the heap.

@@ -207,8 +207,16 @@ final class MemoryAccount {
     // young generation, so several could be allocated before they are counted.
     boolean isWithinMargin = bytes < SMALL && shared.claimed() <= WITHIN_MARGIN;
     return survived - assumedGarbage + bytes <= shared.limit()
-        && (isWithinMargin
-            || (shared.available() + assumedGarbage >= 0 && Heap.fits(shared.claimed())));
+        && (isWithinMargin || (shared.available() + assumedGarbage >= 0 && fitsOnHeap()));
+  }
+
+  /**
+   * Returns whether the heap has room for what all programs have claimed. This program's survivors
+   * are on the heap already; the others may be about to allocate their share.
+   */
+  private boolean fitsOnHeap() {
+    long total = shared.claimed();
+    return total <= Heap.UNCHECKED_MAX || Heap.fits(total, total - survived);
   }
 
   private void claim(long bytes) {
