@@ -560,6 +560,25 @@ class LockedShardTest {
   }
 
   @Test
+  void keysOfAnArrivingSlot_areNotEvictedInPlaceOfLockedKeys() throws Exception {
+    start(Topology.SINGLE, "maxmemory-policy", "allkeys-lru");
+    IntStream.range(0, 100).forEach(i -> run("SETRANGE {k}" + i + " 50000 x"));
+    run("SET arriving 1");
+    BitSet slots = new BitSet();
+    slots.set(Slots.of(Bytes.of("arriving"), 0, "arriving".length()));
+    context().keyspace().hide(slots, true);
+    SlowScript script = holdShard();
+    long limit = context().budget().used() - 2_000_000;
+    assertThat(context().settings().set("maxmemory", "" + limit)).isNull();
+    TestSocket writer = send("SET a 1");
+    script.awaitLoop();
+    awaitTimers();
+    script.kill();
+    assertThat(writer.read()).isEqualTo("OK");
+    assertThat(context().keyspace().isIncomplete(slots)).isFalse();
+  }
+
+  @Test
   void time_isReadAfterTheWait() throws Exception {
     start(Topology.SINGLE);
     run("SET {k}old 1 PX 500");

@@ -429,11 +429,12 @@ public final class Eviction {
     for (int attempt = 0; ; attempt++) {
       boolean waits =
           outer == null && attempt >= ATTEMPTS_WITHOUT_WAITING && !NonBlockingThreads.isCurrent();
-      if (attempt >= ATTEMPTS_MAX
-          && (outer != null || pool.isSparing() || (!waits && pool.lockedShard != null))) {
+      boolean hasSkippedShard = !waits && pool.lockedShard != null;
+      if (attempt >= ATTEMPTS_MAX && (outer != null || pool.isSparing() || hasSkippedShard)) {
         return NOTHING_LEFT;
       }
-      boolean spares = attempt < SPARING_ATTEMPTS;
+      // A locked shard may have other keys to evict.
+      boolean spares = attempt < SPARING_ATTEMPTS || hasSkippedShard;
       boolean samples = pool.isSampleDue();
       for (int draws = 1; samples; draws++) {
         if (!pool.drawPartition(policy.scope() != Scope.ALL)) {
