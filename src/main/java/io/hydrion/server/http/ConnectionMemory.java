@@ -230,10 +230,6 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
       return;
     }
     http2 = handler;
-    if (decoder != null) {
-      // Stop counting the memory of the HTTP/1 request that upgraded the connection to HTTP/2.
-      decoder.served();
-    }
     Http2Faults.connected(handler);
     backlog = new Http2Backlog(handler.decoder(), readers::get);
     handler.decoder().frameListener(backlog);

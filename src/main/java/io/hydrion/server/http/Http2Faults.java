@@ -40,9 +40,6 @@ final class Http2Faults {
   }
 
   static void connected(Http2ConnectionHandler handler) {
-    // Install the error handler here too, because a connection upgraded from HTTP/1 is set up
-    // before its HTTP/2 preface arrives.
-    afterPreface(handler);
     Http2Connection.Listener vertx = (Http2Connection.Listener) handler;
     handler.connection().removeListener(vertx);
     handler.connection().addListener(new Closings(vertx));

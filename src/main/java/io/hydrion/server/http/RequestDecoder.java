@@ -4,14 +4,12 @@ import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.http.HttpContent;
 import io.netty.handler.codec.http.HttpHeaderNames;
-import io.netty.handler.codec.http.HttpHeaders;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.LastHttpContent;
 import io.netty.handler.codec.http.TooLongHttpHeaderException;
 import io.netty.util.AsciiString;
 import io.vertx.core.http.HttpServerOptions;
 import io.vertx.core.http.impl.VertxHttpRequestDecoder;
-import io.vertx.core.net.HostAndPort;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -111,7 +109,7 @@ final class RequestDecoder extends VertxHttpRequestDecoder {
       count(out.get(i));
       if (out.get(i) instanceof HttpRequest request) {
         checkHost(request);
-        keepVersionOfUpload(request);
+        declineUpgrade(request);
         bodyBytes = 0;
       } else if (out.get(i) instanceof HttpContent chunk && divert(chunk)) {
         if (chunk instanceof LastHttpContent) {
@@ -136,32 +134,20 @@ final class RequestDecoder extends VertxHttpRequestDecoder {
   }
 
   /**
-   * Removes the Upgrade header from a request with a body. Vert.x would switch to HTTP/2 before the
-   * body arrives, and curl would then never send it.
+   * Declines a switch to HTTP/2 in the middle of a connection, which RFC 9113 deprecates. The JDK's
+   * client asks for it by default, and then occasionally waits forever for a response that it has
+   * received. Clients can use HTTP/2 over TLS, or from the first byte as gRPC does.
    */
-  private static void keepVersionOfUpload(HttpRequest request) {
-    HttpHeaders all = request.headers();
-    if (all.contains(HttpHeaderNames.UPGRADE)
-        && (all.contains(HttpHeaderNames.TRANSFER_ENCODING)
-            || !all.get(HttpHeaderNames.CONTENT_LENGTH, "0").equals("0"))) {
-      all.remove(HttpHeaderNames.UPGRADE);
-    }
+  private static void declineUpgrade(HttpRequest request) {
+    request.headers().remove(HttpHeaderNames.UPGRADE);
   }
 
-  /**
-   * Guards against invalid Host headers. Vert.x throws on a percent escape in a host name, and on
-   * an upgrade without a valid host.
-   */
+  /** Guards against a percent escape in a host name, on which Vert.x throws. */
   private static void checkHost(HttpRequest request) {
-    HttpHeaders all = request.headers();
-    String host = all.get(HttpHeaderNames.HOST);
+    String host = request.headers().get(HttpHeaderNames.HOST);
     if (host != null && host.contains("%") && !host.startsWith("[")) {
       // Substitute an invalid Host value that the router rejects without throwing.
-      all.set(HttpHeaderNames.HOST, "%");
-      all.remove(HttpHeaderNames.UPGRADE);
-    } else if (all.contains(HttpHeaderNames.UPGRADE)
-        && (host == null || HostAndPort.parseAuthority(host, -1) == null)) {
-      all.remove(HttpHeaderNames.UPGRADE);
+      request.headers().set(HttpHeaderNames.HOST, "%");
     }
   }
 

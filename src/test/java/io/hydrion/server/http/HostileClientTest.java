@@ -6,12 +6,12 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.LoggedFaults;
 import io.hydrion.testing.RawHttp2;
+import io.hydrion.testing.VertxClient;
 import io.hydrion.util.Bytes;
+import io.vertx.core.http.HttpVersion;
 import java.io.IOException;
 import java.net.Socket;
-import java.net.http.HttpClient;
 import java.net.http.HttpRequest.BodyPublishers;
-import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Duration;
 import java.util.List;
 import java.util.StringJoiner;
@@ -299,23 +299,17 @@ class HostileClientTest {
    * eventually be evicted.
    */
   @ParameterizedTest
-  @EnumSource(HttpClient.Version.class)
+  @EnumSource(names = {"HTTP_1_1", "HTTP_2"})
   @Integration
-  void answeredRequests_stopCountingAsClientMemory(HttpClient.Version version) throws Exception {
+  void answeredRequests_stopCountingAsClientMemory(HttpVersion version) {
     try (HttpServerFixture http = new HttpServerFixture()) {
-      try (HttpClient client = HttpClient.newBuilder().version(version).build()) {
+      try (VertxClient client = new VertxClient(http.server.httpPort(), version)) {
         for (int i = 0; i < 100; i++) {
-          var body = BodyPublishers.ofByteArray(new byte[i * 2000]);
-          for (var request :
-              List.of(
-                  http.request("/health"),
-                  http.request("/cache/a").PUT(body),
-                  http.request("/set/a").POST(body),
-                  http.request("/streams/a").POST(body),
-                  http.request("/get/a"))) {
-            assertThat(client.send(request.build(), BodyHandlers.discarding()).version())
-                .isEqualTo(version);
-          }
+          client.send("GET", "/health", 0).join();
+          client.send("PUT", "/cache/a", i * 2000).join();
+          client.send("POST", "/set/a", i * 2000).join();
+          client.send("POST", "/streams/a", i * 2000).join();
+          client.send("GET", "/get/a", 0).join();
         }
         await().until(() -> http.info("mem_clients_normal") < 64 * 1024);
       }

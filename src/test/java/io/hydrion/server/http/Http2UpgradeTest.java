@@ -23,8 +23,8 @@ class Http2UpgradeTest {
   }
 
   @Test
-  void onlyRequestsWithoutABody_upgradeTheConnection() throws IOException {
-    assertThat(status("GET /ping", "\r\n")).endsWith("101");
+  void requestForAnUpgrade_isAnsweredInHttp1() throws IOException {
+    assertThat(status("GET /ping", "\r\n")).endsWith("200");
     assertThat(status("PUT /cache/k", "Content-Length: 1\r\n\r\nv")).endsWith("204");
     assertThat(status("PUT /cache/k", "Transfer-Encoding: chunked\r\nExpect: 100-continue\r\n\r\n"))
         .endsWith("100");

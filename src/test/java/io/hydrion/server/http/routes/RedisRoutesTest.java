@@ -4,7 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.server.http.HttpServerFixture;
-import java.io.IOException;
+import io.hydrion.testing.VertxClient;
+import io.vertx.core.http.HttpVersion;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
@@ -221,22 +222,12 @@ class RedisRoutesTest {
   }
 
   @Test
-  void http2_servesRequestsSideBySide() throws IOException, InterruptedException {
-    try (HttpClient client = HttpClient.newHttpClient()) {
-      HttpResponse<String> first =
-          client.send(HTTP.request("/ping").build(), BodyHandlers.ofString());
-      assertThat(first.version()).isEqualTo(HttpClient.Version.HTTP_2);
-      var waiting =
-          client.sendAsync(
-              HTTP.request("/blpop/list/0").POST(BodyPublishers.noBody()).build(),
-              BodyHandlers.ofString());
+  void http2_servesRequestsSideBySide() {
+    try (VertxClient client = new VertxClient(HTTP.server.httpPort(), HttpVersion.HTTP_2)) {
+      var waiting = client.send("POST", "/blpop/list/0", 0);
       await().until(() -> HTTP.get("/info/clients").contains("blocked_clients:1"));
-      HttpResponse<String> push =
-          client.send(
-              HTTP.request("/rpush/list/x").POST(BodyPublishers.noBody()).build(),
-              BodyHandlers.ofString());
-      assertThat(push.body()).isEqualTo("{\"result\":1}");
-      assertThat(waiting.join().body()).isEqualTo("{\"result\":[\"list\",\"x\"]}");
+      assertThat(client.send("POST", "/rpush/list/x", 0).join()).isEqualTo("{\"result\":1}");
+      assertThat(waiting.join()).isEqualTo("{\"result\":[\"list\",\"x\"]}");
     }
   }
 }
