@@ -122,6 +122,8 @@ class ClusterSafetyTest extends TwoNodes {
     await()
         .atMost(AWAIT_TIMEOUT)
         .until(() -> call(first, "INFO replication").contains("state=online"));
+    // The primary reports that before the replica has loaded the snapshot and can take over.
+    awaitReply(replica, "INFO replication", "master_link_status:up");
 
     assertThat(call(first, "CLUSTER LEAVE")).isEqualTo("OK");
     assertThat(authority.topology().slots(id(replica)).cardinality()).isEqualTo(8192);
