@@ -1,5 +1,8 @@
 package io.hydrion.testing;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpClient;
@@ -13,8 +16,10 @@ import java.util.concurrent.CompletableFuture;
 public final class VertxClient implements AutoCloseable {
   private final Vertx vertx = Vertx.vertx();
   private final HttpClient client;
+  private final HttpVersion version;
 
   public VertxClient(int port, HttpVersion version) {
+    this.version = version;
     client =
         vertx.createHttpClient(
             new HttpClientOptions()
@@ -29,10 +34,15 @@ public final class VertxClient implements AutoCloseable {
     Buffer body = Buffer.buffer(new byte[bodyBytes]);
     return client
         .request(HttpMethod.valueOf(method), path)
-        .compose(request -> request.send(body).compose(HttpClientResponse::body))
+        .compose(request -> request.send(body).compose(this::checkedBody))
         .map(Buffer::toString)
         .toCompletionStage()
         .toCompletableFuture();
+  }
+
+  private Future<Buffer> checkedBody(HttpClientResponse response) {
+    assertThat(response.version()).isEqualTo(version);
+    return response.body();
   }
 
   @Override
