@@ -19,6 +19,7 @@ import java.lang.management.ManagementFactory;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.Callable;
@@ -26,6 +27,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Pattern;
 
 /**
@@ -35,12 +37,15 @@ import java.util.regex.Pattern;
  *
  * <p>Arguments: threads, rounds, milliseconds of a measurement, and then the steps of the case (see
  * {@link #prepare}). For each round it prints the commands per second of one thread, of the threads
- * in one server, and of the threads in separate servers.
+ * in one server, and of the threads in separate servers, and then the core-to-core latency in
+ * nanoseconds.
  */
 public final class ThreadScaling {
   private static final int PIPELINE = 16;
   private static final int PIPELINES_PER_CYCLE = 16;
   private static final int SINGLES_PER_CYCLE = 64;
+  private static final int SERIES = 256;
+  private static final int TURNS_PER_SERIES = 200;
 
   /**
    * The size of the commands that each thread sends in a loop. It is large enough that a full cache
@@ -65,14 +70,13 @@ public final class ThreadScaling {
         apart.add(new Client(prepare(threads, steps), i, steps));
         together.add(new Client(apart.getFirst().server, i, steps));
       }
-      List<List<Client>> groups = List.of(together.subList(0, 1), together, apart);
-      warmUp(pool, groups);
+      warmUp(pool, List.of(together.subList(0, 1), together, apart));
       for (int round = Integer.parseInt(args[1]); round > 0; round--) {
-        StringBuilder line = new StringBuilder("rates");
-        for (List<Client> group : groups) {
-          line.append(' ').append(measure(pool, group, millis));
-        }
-        System.out.println(line);
+        long one = measure(pool, together.subList(0, 1), millis);
+        long shared = measure(pool, together, millis);
+        long latency = coreToCoreNanos(pool);
+        long separate = measure(pool, apart, millis);
+        System.out.println("rates " + one + " " + shared + " " + separate + " " + latency);
       }
     } finally {
       apart.forEach(client -> client.server.close());
@@ -91,6 +95,7 @@ public final class ThreadScaling {
       for (List<Client> group : groups) {
         measure(pool, group, group.size() == 1 ? 1000 : 150);
       }
+      coreToCoreNanos(pool);
       compiledMillis = compiler.getTotalCompilationTime() - before;
     }
   }
@@ -149,6 +154,42 @@ public final class ThreadScaling {
       commands += count.get();
     }
     return Math.round(commands * 1e9 / (System.nanoTime() - began));
+  }
+
+  /**
+   * Measures how long a cache line takes from one core to another: two threads increment a counter
+   * in turns. The host of a virtual machine can change this at any time by moving the cores.
+   */
+  private static long coreToCoreNanos(ExecutorService pool) throws Exception {
+    AtomicLong turn = new AtomicLong();
+    long deadlineNanos = System.nanoTime() + 100_000_000;
+    Future<?> other = pool.submit(() -> takeTurns(turn, 1, deadlineNanos));
+    long nanos = pool.submit(() -> takeTurns(turn, 0, deadlineNanos)).get();
+    other.get();
+    return nanos;
+  }
+
+  /**
+   * Returns the nanoseconds of a turn in the median series. The deadline ends the measurement if
+   * the two threads have to share one core.
+   */
+  private static long takeTurns(AtomicLong turn, long next, long deadlineNanos) {
+    long[] nanos = new long[SERIES];
+    int count = 0;
+    do {
+      long began = System.nanoTime();
+      for (long end = next + TURNS_PER_SERIES; next < end; next += 2) {
+        for (int spins = 1; turn.get() < next; spins++) {
+          if (spins % 4096 == 0 && System.nanoTime() > deadlineNanos) {
+            break;
+          }
+        }
+        turn.setRelease(next + 1);
+      }
+      nanos[count++] = System.nanoTime() - began;
+    } while (count < SERIES && System.nanoTime() < deadlineNanos);
+    Arrays.sort(nanos, 0, count);
+    return nanos[count / 2] / TURNS_PER_SERIES;
   }
 
   private static void encode(String command, RespWriter to) {

@@ -46,7 +46,8 @@ CASES = {
 
 
 def measure(java, threads, steps, a):
-    """For each round, the commands per second of one thread, of all in one server, and of all in separate ones."""
+    """For each round, the commands per second of one thread, of all in one server, and of all in separate ones,
+    and then the core-to-core latency in nanoseconds."""
     flags = ["-XX:+UseG1GC", "-XX:MaxRAMPercentage=70", f"-Xmn{8 * threads}m", "-XX:+UseCompactObjectHeaders",
              "--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow"]
     with tempfile.TemporaryDirectory(prefix="bench-threads-") as folder:
@@ -78,17 +79,18 @@ def main():
     rows, misses = [], []
     for case in cases:
         for threads in counts:
-            one, together, apart = zip(*measure(java, threads, CASES[case], a))
+            one, together, apart, latency = zip(*measure(java, threads, CASES[case], a))
             efficiency = [x / y for x, y in zip(together, apart)]
             gains = [f"{median([x / y for x, y in zip(rates, one)]):.2f}" for rates in (together, apart)]
-            rows.append([case, threads, rate_text(median(one)), *gains, spread(efficiency)])
-            misses += [case] * (median(efficiency) < a.min_efficiency)
-            say(f"{case:24} {threads} threads: efficiency {rows[-1][-1]}")
+            rows.append([case, threads, rate_text(median(one)), *gains, spread(efficiency), f"{median(latency):.0f} ns"])
+            misses += [f"{case} (core-to-core latency {rows[-1][-1]})"] * (median(efficiency) < a.min_efficiency)
+            say(f"{case:24} {threads} threads: efficiency {rows[-1][-2]} at a core-to-core latency of {rows[-1][-1]}")
     body = "\n\n".join([
         f"**Only {' and '.join(map(str, counts))} threads were measured**, on {cores} cores. Commands run from the bytes of requests to"
         f" those of replies, without sockets, in pipelines of 16, with values of {VALUE_BYTES} bytes. The efficiency is the throughput"
         f" in one server over that in separate servers: median (min–max) of {a.rounds} interleaved rounds of {a.seconds:g} s.",
-        table(["case", "threads", "one thread", "speed-up in one server", "in separate servers", "efficiency"], rows),
+        table(["case", "threads", "one thread", "speed-up in one server", "in separate servers", "efficiency", "core to core"], rows),
+        "*Core to core* is the median time that a cache line took from one core to another, measured in each round.",
         "The log is written every 256 commands and synced every second. A replica receives the stream over loopback, on the same"
         " cores, and discards it. A full cache has 16 MiB. `get-and-set` has nine reads for each write. `set-other-features` runs"
         " beside a WATCH, a time series and 200 indexes, all on other keys.",
