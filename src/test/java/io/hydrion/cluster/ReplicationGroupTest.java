@@ -597,6 +597,24 @@ class ReplicationGroupTest {
     assertThat(replica.run("EXISTS n")).isEqualTo("0");
   }
 
+  /** In a planned failover too, the demotion can overtake the replica's last acknowledgement. */
+  @Test
+  void replyThatAwaitsAReplicaAtADemotion_closesItsConnection_withoutAnError() throws IOException {
+    directives.put("min-replicas-sync-timeout", "60000");
+    form();
+    replica.run("CLIENT PAUSE 600000 WRITE");
+    long before = TestServers.backend(primary.server).context().journal().changedOffset();
+    WireClient client = wire(primary.proxyPort).send("INCR n\r\n");
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(
+            () -> TestServers.backend(primary.server).context().journal().changedOffset() > before);
+
+    change(new TopologyChange.Promote(replica.id, true, 0));
+
+    assertThat(client.ending(20_000)).isEqualTo(new WireClient.Ending("", true));
+  }
+
   private Member addReplica(String... lines) throws IOException {
     Member added = new Member(lines);
     change(new TopologyChange.Replicate(added.id, primary.id));

@@ -402,7 +402,11 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   private void confirm(long offset, boolean isConfirmed) {
     ReplyQueue current = order;
     if (current != null && channel.isActive()) {
-      if (current.confirm(offset, isConfirmed, this::writeNow)) {
+      // A failover in a replication group closes the connection instead of sending an error: client
+      // libraries then look for the new primary, but would pass an error to the application.
+      boolean isDemoted =
+          !isConfirmed && backend.group().get() != null && backend.replication().link() != null;
+      if (!isDemoted && current.confirm(offset, isConfirmed, this::writeNow)) {
         flushLater();
         connection.resumeStalled();
       } else {
