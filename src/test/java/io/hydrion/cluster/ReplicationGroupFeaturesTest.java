@@ -164,13 +164,15 @@ class ReplicationGroupFeaturesTest {
   @Test
   void messages_reachHttpSubscribersOnce_whomAWitnessRefuses() throws Exception {
     assertThat(send(group.witness, "GET /subscribe/news")).startsWith("400").contains("witness");
-    for (Hydrion node : List.of(group.first, group.second)) {
-      Iterator<String> feed = subscribe(node, "/subscribe/news");
-      assertThat(feed.next()).contains("subscribe");
-      for (Hydrion sender : group.nodes()) {
-        sender.client().call("PUBLISH", "news", "from" + sender.port());
-        assertThat(feed.next()).contains("from" + sender.port());
-      }
+    // Subscribe on both nodes first: a message may reach the replica after PUBLISH has returned.
+    List<Iterator<String>> feeds =
+        List.of(
+            subscribe(group.first, "/subscribe/news"), subscribe(group.second, "/subscribe/news"));
+    feeds.forEach(feed -> assertThat(feed.next()).contains("subscribe"));
+    // The last message shows that the one before it did not arrive twice.
+    for (Hydrion sender : List.of(group.first, group.second, group.witness, group.first)) {
+      sender.client().call("PUBLISH", "news", "from" + sender.port());
+      feeds.forEach(feed -> assertThat(feed.next()).contains("from" + sender.port()));
     }
   }
 
