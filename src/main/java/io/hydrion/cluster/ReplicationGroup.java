@@ -140,7 +140,30 @@ public final class ReplicationGroup {
 
   /** Whether a client of this replica may believe that it is connected to the primary. */
   boolean expectsPrimary(Session session) {
-    return !session.cluster().isDirect() || session.id() < firstReplicaClientId;
+    return !session.cluster().isDirect() || predatesDemotion(session);
+  }
+
+  private boolean predatesDemotion(Session session) {
+    return session.id() < firstReplicaClientId;
+  }
+
+  /**
+   * Handles a reply that the replicas have failed to confirm. If this node's demotion disconnects
+   * the client, it gets no more replies: client libraries look for the new primary after a
+   * disconnect, but would pass an error to the application.
+   *
+   * @return false if the client stays connected, and has to get the error
+   */
+  public boolean cutsOffUnconfirmed(Session session) {
+    if (!session.isRespClient() || !(isDemoting() || predatesDemotion(session))) {
+      return false;
+    }
+    session.cutOff();
+    // If the demotion has already asked to close the connection, the close waits for this reply.
+    if (predatesDemotion(session)) {
+      session.output().close(false);
+    }
+    return true;
   }
 
   /**

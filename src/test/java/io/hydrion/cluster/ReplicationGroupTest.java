@@ -73,8 +73,10 @@ class ReplicationGroupTest {
   private Member primary;
   private Member replica;
 
-  /** The ID of a node that answers no request of another. */
+  /** The ID of a node that answers no request of another until {@link #resumed} completes. */
   private volatile String paused = "";
+
+  private final CompletableFuture<byte[]> resumed = new CompletableFuture<>();
 
   private final class Member {
     final int proxyPort = TestPorts.free();
@@ -113,7 +115,7 @@ class ReplicationGroupTest {
                             case "hasLease" -> hasLease;
                             case "ask" ->
                                 args[0].equals(paused)
-                                    ? new CompletableFuture<>()
+                                    ? resumed.copy()
                                     : method.invoke(quorum, args);
                             case "topology", "lastKnown" ->
                                 requireNonNullElse(frozen, quorum.topology());
@@ -599,20 +601,38 @@ class ReplicationGroupTest {
 
   /** In a planned failover too, the demotion can overtake the replica's last acknowledgement. */
   @Test
-  void replyThatAwaitsAReplicaAtADemotion_closesItsConnection_withoutAnError() throws IOException {
-    directives.put("min-replicas-sync-timeout", "60000");
-    form();
-    replica.run("CLIENT PAUSE 600000 WRITE");
-    long before = TestServers.backend(primary.server).context().journal().changedOffset();
+  void replyThatAwaitsAReplicaAtADemotion_closesItsConnection_onceAllNodesHaveBeenTold()
+      throws IOException {
+    formWithAReplicaThatConfirmsNothing();
     WireClient client = wire(primary.proxyPort).send("INCR n\r\n");
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () -> TestServers.backend(primary.server).context().journal().changedOffset() > before);
+    awaitInfo(primary, "db0:keys=1,expires=0,avg_ttl=0,subexpiry=0");
+
+    paused = replica.id;
+    change(new TopologyChange.Promote(replica.id, true, 0));
+    assertThat(client.ending(200)).isEqualTo(new WireClient.Ending("", false));
+
+    resumed.complete(new byte[0]);
+    assertThat(client.ending(20_000)).isEqualTo(new WireClient.Ending("", true));
+  }
+
+  /** A forwarded command shares its connection with those of other clients, so that stays open. */
+  @Test
+  void forwardedWriteThatAwaitsAReplicaAtADemotion_isUnconfirmed() throws Exception {
+    formWithAReplicaThatConfirmsNothing();
+    Member witness = new Member("cluster-witness yes");
+    var reply =
+        CompletableFuture.supplyAsync(() -> witness.run("INCR n"), Thread::startVirtualThread);
+    awaitInfo(primary, "db0:keys=1,expires=0,avg_ttl=0,subexpiry=0");
 
     change(new TopologyChange.Promote(replica.id, true, 0));
 
-    assertThat(client.ending(20_000)).isEqualTo(new WireClient.Ending("", true));
+    assertThat(reply).succeedsWithin(AWAIT_TIMEOUT).asString().contains("UNCONFIRMED");
+  }
+
+  private void formWithAReplicaThatConfirmsNothing() throws IOException {
+    directives.put("min-replicas-sync-timeout", "60000");
+    form();
+    replica.run("CLIENT PAUSE 600000 WRITE");
   }
 
   private Member addReplica(String... lines) throws IOException {

@@ -1,5 +1,6 @@
 package io.hydrion.server.resp;
 
+import io.hydrion.cluster.ReplicationGroup;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.OutputBufferLimiter;
@@ -401,12 +402,12 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   private void confirm(long offset, boolean isConfirmed) {
     ReplyQueue current = order;
+    ReplicationGroup group = isConfirmed ? null : backend.group().get();
+    if (group != null && group.cutsOffUnconfirmed(session)) {
+      return;
+    }
     if (current != null && channel.isActive()) {
-      // A failover in a replication group closes the connection instead of sending an error: client
-      // libraries then look for the new primary, but would pass an error to the application.
-      boolean isDemoted =
-          !isConfirmed && backend.group().get() != null && backend.replication().link() != null;
-      if (!isDemoted && current.confirm(offset, isConfirmed, this::writeNow)) {
+      if (current.confirm(offset, isConfirmed, this::writeNow)) {
         flushLater();
         connection.resumeStalled();
       } else {
