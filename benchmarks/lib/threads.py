@@ -82,9 +82,10 @@ def main():
             one, together, apart, latency = zip(*measure(java, threads, CASES[case], a))
             efficiency = [x / y for x, y in zip(together, apart)]
             gains = [f"{median([x / y for x, y in zip(rates, one)]):.2f}" for rates in (together, apart)]
-            rows.append([case, threads, rate_text(median(one)), *gains, spread(efficiency), f"{median(latency):.0f} ns"])
-            misses += [f"{case} (core-to-core latency {rows[-1][-1]})"] * (median(efficiency) < a.min_efficiency)
-            say(f"{case:24} {threads} threads: efficiency {rows[-1][-2]} at a core-to-core latency of {rows[-1][-1]}")
+            efficiency_text, latency_text = spread(efficiency), f"{median(latency):.0f} ns"
+            rows.append([case, threads, rate_text(median(one)), *gains, efficiency_text, latency_text])
+            misses += [f"{case} (core-to-core latency {latency_text})"] * (median(efficiency) < a.min_efficiency)
+            say(f"{case:24} {threads} threads: efficiency {efficiency_text} at a core-to-core latency of {latency_text}")
     body = "\n\n".join([
         f"**Only {' and '.join(map(str, counts))} threads were measured**, on {cores} cores. Commands run from the bytes of requests to"
         f" those of replies, without sockets, in pipelines of 16, with values of {VALUE_BYTES} bytes. The efficiency is the throughput"
