@@ -499,8 +499,7 @@ final class Planner {
     CalciteCatalogReader catalog =
         new CalciteCatalogReader(database, List.of(TableName.PUBLIC), types, config());
     SqlValidator validator =
-        new Validator(
-            catalog, types, VALIDATOR, position -> declared.get(indexes.get(position)), check);
+        new Validator(catalog, types, VALIDATOR, position -> declared.get(indexes.get(position)));
     SqlNode valid = validator.validate(parsed);
     // Check the grouping sets again, now that validation has normalized their keys.
     valid.accept(new Groupings());
@@ -521,6 +520,7 @@ final class Planner {
     plan = run(planner(JOINS), plan);
     plan = run(planner(WINDOWS), plan);
     cluster.invalidateMetadataQuery();
+    types.endPlanning();
     return Planned.of(
         plan,
         selected.getRowType().getFieldNames(),

@@ -12,6 +12,7 @@ import org.apache.calcite.rel.type.RelDataTypeSystemImpl;
 import org.apache.calcite.rel.type.StructKind;
 import org.apache.calcite.sql.type.SqlTypeFactoryImpl;
 import org.apache.calcite.sql.type.SqlTypeName;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Maps our column types to Calcite's and back. Each statement has its own instance. Every planning
@@ -24,7 +25,9 @@ final class SqlTypes extends SqlTypeFactoryImpl {
   /** The maximum total number of columns in all relations examined while planning one statement. */
   private static final int COLUMNS_MAX = 1_000_000;
 
-  private final Runnable check;
+  /** The check of the query that plans the statement, or null once planning has ended. */
+  private @Nullable Runnable check;
+
   private int relations;
   private int columns;
 
@@ -102,16 +105,33 @@ final class SqlTypes extends SqlTypeFactoryImpl {
   @Override
   public RelDataType createStructType(
       StructKind kind, List<RelDataType> types, List<String> names) {
-    check.run();
-    relations++;
-    columns += names.size();
-    if (relations > RELATIONS_MAX || columns > COLUMNS_MAX) {
-      throw TableException.invalid("the statement is too complex");
+    if (check != null) {
+      check.run();
+      relations++;
+      columns += names.size();
+      if (relations > RELATIONS_MAX || columns > COLUMNS_MAX) {
+        throw TableException.invalid("the statement is too complex");
+      }
     }
     return super.createStructType(kind, types, names);
   }
 
-  /** Returns the number of columns in all row types created so far. */
+  /** Throws if the query that plans the statement has been cancelled or has timed out. */
+  void checkPlanning() {
+    if (check != null) {
+      check.run();
+    }
+  }
+
+  /**
+   * Detaches this factory from the query that has planned the statement. The cached plan still
+   * creates types when other queries use it, and they must not fail because that query has ended.
+   */
+  void endPlanning() {
+    check = null;
+  }
+
+  /** Returns the number of columns in all row types that planning has created. */
   int columns() {
     return columns;
   }

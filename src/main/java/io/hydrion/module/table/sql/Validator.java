@@ -58,23 +58,22 @@ final class Validator extends SqlValidatorImpl {
   /** The type that the client has declared for each placeholder. */
   private final IntFunction<@Nullable Type> declared;
 
-  private final Runnable check;
+  private final SqlTypes types;
   private final Map<SqlValidatorNamespace, String> aliases = new HashMap<>();
 
   Validator(
       SqlValidatorCatalogReader catalog,
       SqlTypes types,
       Config config,
-      IntFunction<@Nullable Type> declared,
-      Runnable check) {
+      IntFunction<@Nullable Type> declared) {
     super(new Operators(), catalog, types, config);
     this.declared = declared;
-    this.check = check;
+    this.types = types;
   }
 
   @Override
   public RelDataType deriveType(SqlValidatorScope scope, SqlNode node) {
-    check.run();
+    types.checkPlanning();
     if (getValidatedNodeTypeIfKnown(node) == null) {
       inferParameters(scope, node);
       if (node instanceof SqlBasicCall sum
@@ -221,7 +220,7 @@ final class Validator extends SqlValidatorImpl {
   @Override
   protected SqlNode performUnconditionalRewrites(@Nullable SqlNode node, boolean underFrom) {
     if (node instanceof SqlOrderBy outer && outer.query instanceof SqlOrderBy inner) {
-      check.run();
+      types.checkPlanning();
       if (inner.fetch != null
           && outer.offset != null
           && outer.fetch == null
@@ -336,7 +335,7 @@ final class Validator extends SqlValidatorImpl {
   }
 
   List<String> commonColumns(SqlJoin join) {
-    check.run();
+    types.checkPlanning();
     return Objects.requireNonNullElse(usingNames(join), List.of());
   }
 
@@ -345,7 +344,7 @@ final class Validator extends SqlValidatorImpl {
    * would take its value from the first table, which may have no matching row.
    */
   private void checkCommonColumn(String column, SqlNode side, boolean padsLeft) {
-    check.run();
+    types.checkPlanning();
     if (side instanceof SqlJoin join) {
       if ((padsLeft || join.getJoinType().generatesNullsOnLeft())
           && commonColumns(join).stream().anyMatch(column::equalsIgnoreCase)) {
@@ -369,7 +368,7 @@ final class Validator extends SqlValidatorImpl {
     SqlWindow whole = own;
     List<SqlWindow> seen = new ArrayList<>();
     for (SqlIdentifier name = own.getRefName(); name != null; name = seen.getLast().getRefName()) {
-      check.run();
+      types.checkPlanning();
       SqlWindow base = getWindowByName(name, scope);
       if (seen.contains(base)) {
         throw TableException.invalid("the window '%s' refers to itself", name);

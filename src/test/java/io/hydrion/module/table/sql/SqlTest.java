@@ -3,6 +3,7 @@ package io.hydrion.module.table.sql;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.BudgetException;
@@ -18,6 +19,7 @@ import io.hydrion.testing.ManualClock;
 import io.hydrion.util.Bytes;
 import java.io.File;
 import java.io.IOException;
+import java.lang.ref.WeakReference;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.file.Path;
@@ -25,6 +27,7 @@ import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterAll;
@@ -551,5 +554,57 @@ class SqlTest {
     assertThatThrownBy(() -> Sql.plan("SELECT 1", List.of(), List.of(), 0, budget))
         .isInstanceOf(BudgetException.class);
     assertThat(Sql.isLoaded).isFalse();
+  }
+
+  /** Calcite derives some row types only when the plan is first used, after it has been cached. */
+  @Test
+  void cachedPlan_worksAfterItsFirstQueryWasCancelled() {
+    AtomicInteger checks = new AtomicInteger();
+    Budget counting = new Budget();
+    counting.setSupervisor(checks::incrementAndGet);
+    planJoin("warm_up", new Budget());
+    planJoin("counted", counting);
+
+    for (int fromEnd = 0; fromEnd < 5; fromEnd++) {
+      String alias = "cancelled" + fromEnd;
+      AtomicInteger left = new AtomicInteger(checks.get() - fromEnd);
+      Budget budget = new Budget();
+      budget.setSupervisor(
+          () -> {
+            if (left.decrementAndGet() == 0) {
+              budget.cancel();
+            }
+          });
+      try {
+        planJoin(alias, budget);
+      } catch (BudgetException expected) {
+        // Slow planning adds checks, so a faster run may end before the one that cancels it.
+      }
+
+      assertThatCode(() -> planJoin(alias, new Budget())).doesNotThrowAnyException();
+    }
+  }
+
+  /** A query's budget leads to its client and its server, which the shared cache outlives. */
+  @Test
+  void cachedPlan_doesNotKeepTheBudgetOfItsFirstQuery() {
+    Budget budget = new Budget();
+    planJoin("kept", budget);
+    WeakReference<Budget> reference = new WeakReference<>(budget);
+    budget = null;
+
+    await()
+        .until(
+            () -> {
+              System.gc();
+              return reference.refersTo(null);
+            });
+  }
+
+  private static void planJoin(String alias, Budget budget) {
+    String text =
+        "SELECT count(*) AS %s FROM generate_series(1, 3) a(x), generate_series(1, 3) b(y) WHERE x"
+            + " < y";
+    Sql.plan(text.formatted(alias), List.of(), List.of(), 0, budget);
   }
 }
