@@ -254,7 +254,7 @@ public final class ThreadScaling {
             batch.run();
           }
         }
-        long position = worker.appender().takePosition();
+        long position = worker.takeBarrier().logPosition();
         if (!server.engine().backend().durability().isAcknowledged(position)) {
           server.engine().backend().durability().whenAcknowledged(position, this);
         }
@@ -267,13 +267,13 @@ public final class ThreadScaling {
       RespWriter out = worker.out();
       for (int at = from; at < to; ) {
         at = server.engine().backend().dispatcher().process(session, worker, bytes, at, to);
-        if (session.waiting().awaitsLock()) {
+        if (session.awaits(ClientWait.Reason.LOCK)) {
           resumed.acquireUninterruptibly();
-          session.resume();
+          session.resume(0);
         }
-        if (session.halt() != Session.Halt.NONE || (out.length() > 0 && out.bytes()[0] == '-')) {
+        if (!session.isRunnable() || (out.length() > 0 && out.bytes()[0] == '-')) {
           throw new IllegalStateException(
-              session.halt() + ": " + new String(out.bytes(), 0, out.length(), ISO_8859_1));
+              "unexpected: " + new String(out.bytes(), 0, out.length(), ISO_8859_1));
         }
         out.clear();
       }

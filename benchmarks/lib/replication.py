@@ -178,30 +178,6 @@ def away(pair, seconds):
     return "part" if copies == 0 else "full copy", took_s
 
 
-def catch_up(command, rounds, count=3_000_000):
-    """How fast a replica with all cores applies SETs that have piled up, with two threads over one; and its CPU time."""
-    with contextlib.ExitStack() as stack:
-        primary = stack.enter_context(Server("hydrion", command, args=CALM))
-        replicas = {n: stack.enter_context(Server("hydrion", command, args=(*CALM, "--io-threads", n))) for n in "12"}
-        for replica in replicas.values():
-            replica.call("REPLICAOF", "127.0.0.1", primary.port)
-        wait_until(lambda: all(map(is_up, replicas.values())), "the replicas are connected")
-        speeds, costs = [], []
-        for turn in range(2 + rounds): # two rounds warm up
-            for replica in replicas.values():
-                replica.call("CLIENT", "PAUSE", PATIENCE_S * 1000, "WRITE")
-            Load(primary, ["-t", "set"], count, KEYS, 64).finish()
-            end, took_s, cpu_ns = offset(primary), {}, {}
-            for n in alternate(list(replicas), turn):
-                begun_s, before_ns = time.monotonic(), replicas[n].cpu_ns()
-                replicas[n].call("CLIENT", "UNPAUSE")
-                wait_until(lambda: offset(replicas[n]) >= end, "the replica has caught up")
-                took_s[n], cpu_ns[n] = time.monotonic() - begun_s, replicas[n].cpu_ns() - before_ns
-            speeds.append(took_s["1"] / took_s["2"])
-            costs.append(cpu_ns["2"] / cpu_ns["1"])
-        return speeds[2:], costs[2:]
-
-
 def synced_share(pair, rounds, seconds):
     """The throughput of SETs that a replica has to confirm, over that of others."""
     ratios = []
@@ -298,9 +274,6 @@ def main():
     ]
     if synced:
         rows.append(["SET -P 16 with min-replicas-sync 1, over 0: throughput", "", spread(synced)])
-        speeds, cpu = catch_up(start[ours], a.rounds)
-        rows.append(["a replica catches up, two threads over one: throughput", "", spread(speeds)])
-        rows.append(["the same: CPU per SET", "", spread(cpu)])
     names = [s.label for s in servers]
     body = "\n\n".join([
         f"Primary on core {cores()[0]}, its replica and the load on core {cores()[1]}; for the lag all cores. 50 connections,"

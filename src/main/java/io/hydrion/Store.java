@@ -107,9 +107,13 @@ public final class Store {
 
   /** Whether a key exists. */
   public boolean exists(byte[] key) {
-    return cluster == null
-        ? access.exists(key)
-        : isOne(cluster.get().call(Bytes.of("EXISTS"), key));
+    try {
+      return cluster == null
+          ? access.exists(key)
+          : isOne(cluster.get().call(Bytes.of("EXISTS"), key));
+    } catch (CommandError e) {
+      throw refusal(e, "EXISTS", key);
+    }
   }
 
   /**
@@ -117,7 +121,11 @@ public final class Store {
    * nodes.
    */
   public long size() {
-    return access.size();
+    try {
+      return access.size();
+    } catch (CommandError e) {
+      throw refusal(e, "DBSIZE", Bytes.EMPTY);
+    }
   }
 
   private static boolean isOne(@Nullable Object reply) {

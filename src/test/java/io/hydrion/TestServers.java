@@ -8,6 +8,7 @@ import io.hydrion.engine.Engine;
 import io.hydrion.engine.EngineParts;
 import io.hydrion.engine.Modules;
 import io.hydrion.engine.Server;
+import io.hydrion.memory.NativeMemory;
 import io.hydrion.module.ServerModule;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.server.Backend;
@@ -19,6 +20,7 @@ import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.SplittableRandom;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -68,6 +70,12 @@ public final class TestServers {
             new FileDisk(),
             quorum,
             null));
+  }
+
+  public static Hydrion start(Config config, List<ServerModule> modules, Clock clock, Disk disk) {
+    return new Hydrion(
+        Server.start(
+            config, modules, clock, new SplittableRandom(1), disk, null, NativeMemory.open()));
   }
 
   public static Hydrion start(Config config, MetadataQuorum quorum) {

@@ -89,7 +89,7 @@ final class AffectedClients {
         } else if (!proxy.serves(session) || error.equals(Errors.SLOT_NOT_SERVED)) {
           executor.blocking().refuse(session, error);
         } else if (executor.blocking().forget(session)) {
-          proxy.forwardBlocked(session, waiter.command, slot);
+          proxy.forwardBlocked(waiter, slot);
         }
       }
     }

@@ -18,6 +18,7 @@ import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.PendingReplies;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.state.Pause;
@@ -461,9 +462,11 @@ public final class Cluster implements AutoCloseable {
 
   /** Postpones a command on a slot that is being handed over. */
   synchronized void postpone(Session session) {
-    pause.postpone(session);
+    ClientWait wait = session.suspend(ClientWait.Reason.CLUSTER);
     if (held.isEmpty()) {
-      pause.tryAgain(); // the slot handover has just ended
+      wait.resume(); // the slot handover has just ended
+    } else {
+      pause.postpone(session, pause.round(), wait::resume);
     }
   }
 

@@ -263,6 +263,7 @@ public final class Engine implements AutoCloseable {
             cron,
             this::unavailable,
             this::group,
+            scripts::occupies,
             clock.millis());
     try {
       Collection<CommandDefinition> rows = families.apply(this);
@@ -462,8 +463,12 @@ public final class Engine implements AutoCloseable {
             executor,
             eviction,
             reclaimer,
-            persistence.durability()::await,
-            replication.ackTracker()::await);
+            barrier -> {
+              persistence.durability().await(barrier.logPosition());
+              if (barrier.replicas() != null) {
+                replication.ackTracker().await(barrier.replicas());
+              }
+            });
     memoryThread.every(Worker.FORGET_MILLIS, access::forgetValues);
     return access;
   }

@@ -6,10 +6,14 @@ import static io.hydrion.config.Directives.MAXCLIENTS;
 
 import io.hydrion.config.Settings;
 import io.hydrion.execution.session.AdmissionControl;
+import io.hydrion.execution.session.ClientMemory;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Limits {@code maxclients} so that enough file descriptors remain for the server's own use. */
+/**
+ * Limits {@code maxclients} so that enough file descriptors and heap remain for the server's own
+ * use.
+ */
 final class FileLimit {
   private static final Logger LOG = LoggerFactory.getLogger(FileLimit.class);
 
@@ -27,27 +31,41 @@ final class FileLimit {
   /** How many sockets a full server can still accept in order to refuse them. */
   private static final int REFUSALS = 16;
 
+  /** Idle connections may take this fraction (one nth) of the heap. */
+  private static final int HEAP_SHARE = 6;
+
   private FileLimit() {}
 
   /**
-   * Lowers maxclients to fit the file descriptor limit, and refuses higher values from now on.
+   * Lowers maxclients to fit the file descriptor limit and the heap, and refuses higher values from
+   * now on.
    *
    * @param limit how many descriptors the process may have
+   * @param heapBytes the maximum size of the heap
    * @return how many accepted sockets may be open
    * @throws io.hydrion.config.ConfigException when that leaves none for clients
    */
-  static long apply(Settings settings, long limit) {
-    long most = (limit - reserved(settings, limit)) / perClient(settings);
+  static long apply(Settings settings, long limit, long heapBytes) {
+    long byFiles = (limit - reserved(settings, limit)) / perClient(settings);
+    long most = Math.min(byFiles, heapBytes / HEAP_SHARE / ClientMemory.CLIENT_BYTES);
     if (most < 1) {
       throw MAXCLIENTS.error(
           "Your current 'ulimit -n' of %s is not enough for the server to start. Please increase your open file limit to at least %s."
               .formatted(limit, reserved(settings, limit) + perClient(settings)));
     } else if (settings.get(MAXCLIENTS) > most) {
-      LOG.warn(
-          "Current maximum open files is {}. maxclients has been reduced to {} to compensate for"
-              + " low ulimit. If you need higher maxclients increase 'ulimit -n'.",
-          limit,
-          most);
+      if (most == byFiles) {
+        LOG.warn(
+            "Current maximum open files is {}. maxclients has been reduced to {} to compensate for"
+                + " low ulimit. If you need higher maxclients increase 'ulimit -n'.",
+            limit,
+            most);
+      } else {
+        LOG.warn(
+            "maxclients has been reduced to {}, because the heap has only {} MB. If you need more"
+                + " clients, give the server more memory.",
+            most,
+            heapBytes >> 20);
+      }
       settings.update(MAXCLIENTS, Long.toString(most));
     }
     settings.onChange(

@@ -257,7 +257,10 @@ public final class Server implements AutoCloseable {
     }
     // An embedded server cannot know how many file descriptors its application needs.
     long socketsMax =
-        isProcess ? FileLimit.apply(settings, ProcessStats.openFilesMax()) : Long.MAX_VALUE;
+        isProcess
+            ? FileLimit.apply(
+                settings, ProcessStats.openFilesMax(), Runtime.getRuntime().maxMemory())
+            : Long.MAX_VALUE;
     settings.onChange(DIR, FilesInUse::refuseDirectory);
     Thread preload = RespServer.preload(settings);
     Disk disk;

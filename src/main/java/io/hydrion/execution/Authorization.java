@@ -33,8 +33,8 @@ public final class Authorization {
 
   private static @Nullable Denial check(
       Session session, Request request, int database, AclLog.Context context) {
-    User user = session.auth().account();
-    if (user == null || !session.isLimited()) {
+    User user = session.auth().effectiveUser();
+    if (user == null || !user.isLimited()) {
       return null;
     }
     Denial denial = user.check(request.command(), request, database);
@@ -114,7 +114,7 @@ public final class Authorization {
    * naming them.
    */
   public static KeyPermission keys(Request request, int database, boolean writes) {
-    User user = request.session().auth().account();
+    User user = request.session().auth().effectiveUser();
     return user == null || request.isReplaying()
         ? KeyPermission.ALL
         : user.keys(request.command(), request, database, writes);
@@ -127,7 +127,7 @@ public final class Authorization {
    * @throws CommandError if the client may not run the named command at all
    */
   public static KeyPermission keysOf(Request request, String name) {
-    User user = request.session().auth().account();
+    User user = request.session().auth().effectiveUser();
     if (user == null || !user.isLimited()) {
       return KeyPermission.ALL;
     }
@@ -149,7 +149,7 @@ public final class Authorization {
    * @param call the command's name, and arguments that name no key
    */
   public static KeyPermission writableKeys(Request request, String... call) {
-    User user = request.session().auth().account();
+    User user = request.session().auth().effectiveUser();
     CommandSpec command =
         requireNonNull(request.worker().context().commands().findByOriginalName(call[0]));
     return user == null
@@ -177,7 +177,7 @@ public final class Authorization {
    * changed after the first check.
    */
   static void requireDatabases(Request request) {
-    User user = request.session().auth().account();
+    User user = request.session().auth().effectiveUser();
     if (user != null
         && user.isLimited()
         && !request.isReplaying()
@@ -188,7 +188,7 @@ public final class Authorization {
 
   /** The databases that a report may show to the client. */
   public static IntPredicate visibleDatabases(Request request) {
-    User user = request.session().auth().account();
+    User user = request.session().auth().effectiveUser();
     return database -> user == null || user.maySee(database);
   }
 }

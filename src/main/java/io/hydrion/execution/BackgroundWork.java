@@ -1,6 +1,7 @@
 package io.hydrion.execution;
 
 import io.hydrion.execution.session.BlockedClient;
+import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.QueuedCommand;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.WaitState;
@@ -47,6 +48,7 @@ public final class BackgroundWork {
   /** A command that waits for background work. Belongs to the thread that does the work. */
   private record Job(
       Session session,
+      ClientWait clientWait,
       QueuedCommand command,
       boolean isRetained,
       long shards,
@@ -83,6 +85,7 @@ public final class BackgroundWork {
     Job job =
         new Job(
             session,
+            session.suspend(ClientWait.Reason.OFFLOADED),
             command,
             retained != null,
             request.locks().shardSet(),
@@ -91,7 +94,7 @@ public final class BackgroundWork {
             context.budget().work().reservation(Part.WAITING));
     // Keep the memory that the handler reserved until the background work ends.
     job.memory.add(Math.max(command.memory(), request.memory().takeHandedOver()));
-    session.setHalt(Session.Halt.BLOCKED);
+
     start(job, work);
   }
 
@@ -99,9 +102,11 @@ public final class BackgroundWork {
   void resume(BlockedClient waiter, Suspension.Work work) {
     Reservation memory = context.budget().work().reservation(Part.WAITING);
     memory.add(waiter.command.memory());
+    waiter.wait.setReason(ClientWait.Reason.OFFLOADED);
     start(
         new Job(
             waiter.session,
+            waiter.wait,
             waiter.command,
             true,
             waiter.shardSet,
@@ -164,16 +169,14 @@ public final class BackgroundWork {
     }
     try (LockWaiter waiter = new LockWaiter()) {
       while (true) {
-        ShardBusyException miss;
-        Worker worker = workers.take();
         try {
-          return finish(worker, job, then, work.thenWrites());
+          return finish(job, then, work.continuation());
         } catch (ShardBusyException busy) {
-          miss = busy;
-        } finally {
-          workers.release(worker); // a worker is too large for each waiting job to keep one
+          waiter.await(busy, () -> false);
+        } catch (PausedException paused) {
+          waiter.close();
+          context.pause().awaitNextRound(paused.round);
         }
-        waiter.await(miss, () -> false);
       }
     } finally {
       work.last().run();
@@ -181,7 +184,17 @@ public final class BackgroundWork {
   }
 
   private Suspension.@Nullable Work finish(
-      Worker worker, Job job, CommandHandler then, boolean writes) {
+      Job job, CommandHandler then, Suspension.Continuation continuation) {
+    Worker worker = workers.take(); // a worker is too large for each waiting job to keep one
+    try {
+      return finish(worker, job, then, continuation);
+    } finally {
+      workers.release(worker);
+    }
+  }
+
+  private Suspension.@Nullable Work finish(
+      Worker worker, Job job, CommandHandler then, Suspension.Continuation continuation) {
     Request request = worker.request();
     OwnedBytes reply;
     Suspension.Work more;
@@ -191,7 +204,7 @@ public final class BackgroundWork {
       request.point(job.command, job.session);
       request.suspension().setRetry();
       request.setRedacted(job.redacted);
-      reply = executor.finish(worker, request, job.shards, then, writes);
+      reply = executor.finish(worker, request, job.shards, then, continuation);
       more = request.suspension().work();
     } finally {
       worker.end();
@@ -201,8 +214,7 @@ public final class BackgroundWork {
       // client's next command.
       job.memory.close();
       job.session.waiting().setBackgroundThread(null);
-      Blocking.release(
-          job.session, reply, worker.appender().takePosition(), worker.takePendingReplies());
+      job.clientWait.finish(reply, worker.takeBarrier());
       context.clientMemory().update(job.session);
     }
     executor.settle(worker);

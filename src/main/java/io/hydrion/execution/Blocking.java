@@ -3,8 +3,9 @@ package io.hydrion.execution;
 import io.hydrion.execution.metrics.WorkerStats;
 import io.hydrion.execution.session.BlockedClient;
 import io.hydrion.execution.session.BlockedClients;
+import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.DatabaseKey;
-import io.hydrion.execution.session.PendingReplies;
+import io.hydrion.execution.session.ReplyBarrier;
 import io.hydrion.execution.session.Session;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.protocol.RespWriter;
@@ -17,6 +18,7 @@ import io.hydrion.store.Shard;
 import io.hydrion.store.ShardBusyException;
 import io.hydrion.util.Scheduler;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
@@ -93,9 +95,16 @@ public final class Blocking {
       deadline = Long.MAX_VALUE;
     }
     Session session = request.session();
+    // A command that blocks after background work already has a wait.
+    ClientWait begun =
+        request.suspension().isRetry()
+            ? Objects.requireNonNull(session.currentWait())
+            : session.suspend(ClientWait.Reason.BLOCKED);
+    begun.setReason(ClientWait.Reason.BLOCKED);
     BlockedClient waiter =
         new BlockedClient(
             session,
+            begun,
             wait.command(),
             wait.keys(),
             request.locks().shardSet(),
@@ -106,9 +115,7 @@ public final class Blocking {
     if (signal != null) {
       waiter.cancelSignal = signal.work().last();
     }
-    if (!request.suspension().isRetry()) {
-      session.setHalt(Session.Halt.BLOCKED);
-    }
+
     synchronized (waiter) {
       session.waiting().setWaiter(waiter);
       session.waiting().setBackgroundThread(null);
@@ -122,7 +129,7 @@ public final class Blocking {
     }
     if (signal != null) {
       signal.future().whenComplete((result, failure) -> resume(waiter, signal.work()));
-      if (Thread.currentThread().isInterrupted()) {
+      if (Thread.currentThread().isInterrupted() || session.hasLeft()) {
         timeOut(waiter); // the client gave up during the background work before this wait
       }
     }
@@ -278,7 +285,7 @@ public final class Blocking {
     }
   }
 
-  /** The reply to a timeout says that the keys are empty, so it waits for replicas like a read. */
+  /** The reply to a timeout says that the keys are empty, so it has the barrier of a read. */
   private boolean timeOut(BlockedClient waiter) {
     return end(waiter, waiter.timeoutReply, waiter.command.command().revealsData());
   }
@@ -292,12 +299,9 @@ public final class Blocking {
     out.setResp3(waiter.session.isResp3());
     reply.accept(out);
     waiter.session.waiting().setWaiter(null);
-    PendingReplies pending = null;
-    if (revealsData && context.flags().holds(waiter.session, false)) {
-      pending = new PendingReplies();
-      pending.add(0, out.length(), context.journal().changedOffset(), false, true);
-    }
-    release(waiter.session, out.toBytes(), 0, pending);
+    ReplyBarrier barrier =
+        revealsData ? executor.barrier(waiter.session, false, out.length()) : ReplyBarrier.NONE;
+    waiter.wait.finish(OwnedBytes.wrap(out.toBytes()), barrier);
     return true;
   }
 
@@ -319,35 +323,6 @@ public final class Blocking {
       waiter.isDone = true;
       waiters.remove(waiter);
       return true;
-    }
-  }
-
-  /**
-   * Replies to a client whose wait is over, and resumes its queued commands.
-   *
-   * @param position the append log position that the reply must wait for; 0: none
-   * @param pending what it must wait for from replicas; null: nothing
-   */
-  public static void release(
-      Session session, byte[] reply, long position, @Nullable PendingReplies pending) {
-    release(session, OwnedBytes.wrap(reply), position, pending);
-  }
-
-  /**
-   * Replies to a client whose wait is over, taking ownership of the reply, and resumes its queued
-   * commands.
-   */
-  public static void release(
-      Session session, OwnedBytes reply, long position, @Nullable PendingReplies pending) {
-    reply(session, reply, position, pending);
-    session.output().resume();
-  }
-
-  /** Sends a waiting client replies to some of its commands; {@link #release} follows. */
-  static void reply(
-      Session session, OwnedBytes replies, long position, @Nullable PendingReplies pending) {
-    if (session.replies().takesReplies() && replies.length() > 0) {
-      session.output().reply(replies, position, pending);
     }
   }
 
@@ -396,7 +371,7 @@ public final class Blocking {
     OwnedBytes reply = executor.serve(worker, waiter);
     if (reply != null) {
       waiter.session.waiting().setWaiter(null);
-      release(waiter.session, reply, worker.appender().position(), worker.takeServedUnconfirmed());
+      waiter.wait.finish(reply, worker.takeServedBarrier());
     }
     return reply != null;
   }

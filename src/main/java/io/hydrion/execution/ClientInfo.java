@@ -123,9 +123,8 @@ public final class ClientInfo {
     if (session.isInTransaction()) {
       flags.append('x');
     }
-    switch (session.halt()) {
-      case BLOCKED, POSTPONED -> flags.append('b');
-      case NONE, CLOSING -> {}
+    if (session.isSuspended() && !session.isClosing()) {
+      flags.append('b');
     }
     Tracker.Mode tracking = Tracker.optionsOf(session).mode();
     if (tracking != Tracker.Mode.OFF) {

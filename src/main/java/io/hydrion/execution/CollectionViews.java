@@ -91,7 +91,7 @@ public final class CollectionViews {
       hash = new HashValue(db, db.partition(entry), entry);
     }
     hash.open(db.partition(entry), entry);
-    long now = request.ignoresExpiry() ? Long.MIN_VALUE : worker.nowMillis();
+    long now = request.ignoresExpiry() ? Long.MIN_VALUE : worker.expiryMillis();
     hash.setNow(now, worker.context().flags().expiresKeys(), onExpiredField);
     return hash;
   }

@@ -3,6 +3,8 @@ package io.hydrion.execution;
 import io.hydrion.execution.change.PostCommandTasks;
 import io.hydrion.execution.session.BlockedClient;
 import io.hydrion.execution.session.DatabaseKey;
+import io.hydrion.execution.session.PendingReplies;
+import io.hydrion.execution.session.ReplyBarrier;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.Transaction;
 import io.hydrion.execution.state.Pause;
@@ -18,16 +20,14 @@ import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTable;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.security.audit.LogTags;
+import io.hydrion.store.LockWaiter;
 import io.hydrion.store.ShardBusyException;
 import io.hydrion.store.ShardLocks;
 import io.hydrion.store.Stores;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiFunction;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -46,9 +46,11 @@ public final class CommandExecutor {
    *   5. Tell the KeyListeners what has changed, record what the client may cache, queue its events
    *      and messages for their subscribers, and unlock.
    *   6. Serve clients blocked on keys that have become ready.
-   *   7. Reply, but not before the append log has the effects: JournalAppender has the log position
-   *      that the sender of the reply waits for. The sender also waits for replicas, if they have
-   *      to confirm the changes (Worker.takePendingReplies).
+   *   7. Reply, once the reply has passed its ReplyBarrier: the append log has the changes that it
+   *      depends on, and so do replicas, if they have to confirm them.
+   *
+   * A command that has waited in its connection is checked again by the Dispatcher. One that has
+   * waited elsewhere is checked again by `readmit`.
    *
    * The methods differ as follows:
    *
@@ -59,13 +61,12 @@ public final class CommandExecutor {
    *   serve     the command of a blocked client, run again because a key has become ready.
    *   finish    a command whose client has waited for background work.
    *   offload   a command that may take long, on a thread of its own.
-   *   runBatch  commands of this server's primary: step 3 on several threads, the others once.
    *   replay    a command of an append log: steps 1, 3 and 5 only.
    *   begin     changes without a command: expiry, eviction, calls of the embedding application.
    */
   private static final Logger LOG = LoggerFactory.getLogger(CommandExecutor.class);
 
-  /** The delay before retrying a command that the interceptor is holding back. */
+  /** The delay before retrying a blocked command that is paused. */
   private static final long HELD_MILLIS = 10;
 
   /** The outcome of a client's command. */
@@ -149,6 +150,11 @@ public final class CommandExecutor {
     return background;
   }
 
+  /** Whether a command is running on a thread of its own, or waiting to do so. */
+  public boolean hasLongCommands() {
+    return longCommands.hasBatches();
+  }
+
   /** Calls {@link Worker#forgetValues} on the pooled workers, which belong to no thread. */
   public void forgetValues() {
     workers.forgetValues();
@@ -194,7 +200,7 @@ public final class CommandExecutor {
     CommandInterceptor current = interceptor;
     boolean isPassedOn =
         current != null && request.suspension().mayOffload() && current.forward(request, refusal);
-    boolean runsAgain = request.session().halt() == Session.Halt.POSTPONED;
+    boolean runsAgain = request.session().isPostponed();
     if (isPassedOn && !runsAgain && request.command().has(CommandFlags.LOCKS_QUEUED)) {
       Transactions.discard(context, request.session());
     }
@@ -276,15 +282,15 @@ public final class CommandExecutor {
       locks.release();
     }
     settle(worker);
-    return Outcome.DONE;
+    return request.suspension().wantsThread() ? beginLongBatch(worker, request) : Outcome.DONE;
   }
 
-  /** Makes a new command that may be slow wait for those that are already waiting for its locks. */
+  /** Lets those go first who have waited longer for the command's locks. */
   private void yieldToWaiters(Request request, long shards, boolean usesUndeclaredKeys) {
-    if (!request.command().isConstantTime()
-        && (request.session().restrictions() & Session.AWAITED_LOCK) == 0
-        && !request.isReplaying()) {
-      shardLocks.yieldToWaiters(shards, usesUndeclaredKeys);
+    if (!request.isReplaying()) {
+      boolean isQuick = request.command().isConstantTime();
+      shardLocks.yieldToWaiters(
+          shards, usesUndeclaredKeys, isQuick, request.session().waiting().lockWaiter());
     }
   }
 
@@ -402,17 +408,8 @@ public final class CommandExecutor {
       out.setResp3(waiter.session.isResp3());
       request.point(waiter.command, waiter.session);
       request.suspension().setRetry();
-      CommandInterceptor current = interceptor;
-      // Check for a client pause again: a timer may retry the command long after the write that
-      // made its key ready.
-      boolean isPaused = worker.current() == null && pause.holdsBack(request.flags());
-      if (isPaused || (current != null && current.isHeld(request))) {
-        long soon = context.clock().millis() + HELD_MILLIS;
-        waiter.keys.forEach(key -> blocking.tryAgainAt(key, soon));
-        return null;
-      }
+      String refusal = readmit(worker, request, false);
       worker.timer().restart();
-      String refusal = Authorization.refuse(waiter.session, request);
       if (refusal == null) {
         invoke(worker, request, out);
       } else {
@@ -421,6 +418,10 @@ public final class CommandExecutor {
       return request.suspension().waits() || !blocking.finish(waiter)
           ? null
           : takeReply(request, out);
+    } catch (PausedException paused) {
+      long soon = context.clock().millis() + HELD_MILLIS;
+      waiter.keys.forEach(key -> blocking.tryAgainAt(key, soon));
+      return null;
     } finally {
       out.clear();
       request.clear();
@@ -431,20 +432,24 @@ public final class CommandExecutor {
    * Finishes the command of a client that has waited for background work.
    *
    * @param shards the shards of its keys
-   * @param writes whether {@code then} needs writes to be allowed
    * @return the reply; null when more work has to be done first
    * @throws ShardBusyException if the command has not been finished, because it has to wait for a
    *     lock
+   * @throws PausedException if it has to wait for the end of a pause
    */
   @Nullable OwnedBytes finish(
-      Worker worker, Request request, long shards, CommandHandler then, boolean writes) {
+      Worker worker,
+      Request request,
+      long shards,
+      CommandHandler then,
+      Suspension.Continuation continuation) {
     try {
-      if (writes) {
-        lockUnpaused(worker, request, shards(worker, request));
-      } else {
-        worker.locks().holdAll(shards, false);
-      }
-      String error = writes ? serverFlags.writeError() : null;
+      boolean onlyReplies = continuation == Suspension.Continuation.REPLIES;
+      worker.locks().holdAll(shards, !onlyReplies && request.hasFlag(CommandFlags.UNDECLARED_KEYS));
+      String error =
+          onlyReplies
+              ? null
+              : readmit(worker, request, continuation == Suspension.Continuation.WRITES);
       CommandHandler handler =
           error != null
               ? (again, reply) -> reply.error(error)
@@ -462,13 +467,14 @@ public final class CommandExecutor {
    * Runs a command on a thread of its own while only its client waits, and returns its reply. The
    * locks are still held afterwards.
    *
-   * @param hasWaited whether the command has already had to wait for a lock
+   * @param waiter the command's place among the waiters for locks, or null if it has not waited
    * @throws ShardBusyException if the command has not run, because it has to wait for a lock
+   * @throws PausedException if it has to wait for the end of a pause
    */
-  OwnedBytes offload(Worker worker, Request request, boolean hasWaited) {
+  OwnedBytes offload(Worker worker, Request request, @Nullable LockWaiter waiter) {
     LogTags.Source outer = LogTags.swap(request.session());
     try {
-      String refusal = lockOffloaded(worker, request, hasWaited);
+      String refusal = lockOffloaded(worker, request, waiter);
       if (refusal != null) {
         return refuseOffloaded(worker, request, refusal);
       }
@@ -490,21 +496,20 @@ public final class CommandExecutor {
   }
 
   /** Locks the shards of an offloaded command. Returns an error if it may no longer run. */
-  private @Nullable String lockOffloaded(Worker worker, Request request, boolean hasWaited) {
+  private @Nullable String lockOffloaded(
+      Worker worker, Request request, @Nullable LockWaiter waiter) {
     long shards = shards(worker, request);
+    boolean usesUndeclaredKeys = request.hasFlag(CommandFlags.UNDECLARED_KEYS);
     try {
-      if (!hasWaited) {
-        shardLocks.yieldToWaiters(shards, request.hasFlag(CommandFlags.UNDECLARED_KEYS));
-      }
-      lockUnpaused(worker, request, shards);
+      shardLocks.yieldToWaiters(shards, usesUndeclaredKeys, false, waiter);
+      worker.locks().holdAll(shards, usesUndeclaredKeys);
     } catch (ShardBusyException busy) {
       if (serverFlags.isBusy()) {
         return serverFlags.busyError();
       }
       throw busy;
     }
-    worker.readClock();
-    return request.isWrite() ? serverFlags.writeError() : null;
+    return readmit(worker, request, false);
   }
 
   /**
@@ -521,52 +526,54 @@ public final class CommandExecutor {
     return reply;
   }
 
-  /** Locks the shards of a command at a moment when clients are not paused. */
-  private void lockUnpaused(Worker worker, Request request, long shards) {
-    while (true) {
-      worker.locks().holdAll(shards, request.hasFlag(CommandFlags.UNDECLARED_KEYS));
-      CommandInterceptor current = interceptor;
-      boolean isHeld = current != null && current.isHeld(request);
-      if (!isHeld && !pause.holdsBack(request.flags())) {
-        return;
-      }
-      worker.locks().release();
-      if (isHeld) {
-        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1));
-      } else {
-        pause.awaitWrites();
-      }
-      worker.readClock();
+  /**
+   * Checks a command again that has waited outside its connection, and reads the clock. Its locks
+   * are held, so a slow script on other shards is no reason to refuse it.
+   *
+   * @param hasBegun whether it has had effects, so that it keeps its permissions and outlives its
+   *     client
+   * @return the error to reply, or null if it may run
+   * @throws PausedException if it has to wait for the end of a pause
+   */
+  private @Nullable String readmit(Worker worker, Request request, boolean hasBegun) {
+    Session session = request.session();
+    if (!hasBegun && session.isClosing()) {
+      return Errors.INTERRUPTED;
     }
+    long round = pause.round();
+    CommandInterceptor current = interceptor;
+    if (pause.holdsBack(request.flags()) || (current != null && current.isHeld(request))) {
+      throw new PausedException(round);
+    }
+    worker.readClock();
+    String denial = hasBegun ? null : Authorization.refuse(session, request);
+    return denial != null
+        ? denial
+        : serverFlags.refusal(request.command(), request.flags(), ServerFlags.BUSY);
+  }
+
+  /**
+   * Returns the barrier of a reply that depends on data, but that no handler has written.
+   *
+   * @param isChange whether the reply reports a change, as opposed to a read
+   * @param length the length of the reply in bytes
+   */
+  public ReplyBarrier barrier(Session session, boolean isChange, int length) {
+    PendingReplies replicas = null;
+    if (serverFlags.mayHold(isChange) && serverFlags.holds(session, isChange)) {
+      replicas = new PendingReplies();
+      replicas.add(
+          0,
+          length,
+          context.journal().changedOffset(),
+          isChange,
+          serverFlags.needsAll(session, isChange));
+    }
+    return ReplyBarrier.of(
+        serverFlags.readsAwaitLog() ? context.journal().logPosition() : 0, replicas);
   }
 
   // ---- other callers
-
-  /**
-   * Runs commands of this server's primary as one atomic change.
-   *
-   * @throws ShardBusyException if none has run, because their shards stay locked
-   */
-  public void runBatch(Worker worker, long shards, Consumer<Worker> batch) {
-    worker.locks().holdAll(shards, false);
-    try {
-      worker.effects().begin();
-      worker.timer().restart();
-      batch.accept(worker);
-      worker.timer().restart();
-      worker.appender().passSource();
-      worker.effects().append();
-    } finally {
-      worker.locks().release();
-    }
-    stores.all().forEach(store -> worker.storeRules().demote(store, true));
-    settle(worker);
-  }
-
-  /** Runs one command of a batch, whose locks are held. */
-  public void runLocked(Worker worker, Request request) {
-    invoke(worker, request, worker.out());
-  }
 
   /**
    * Replays a command of an append log, only for its effects on keys.

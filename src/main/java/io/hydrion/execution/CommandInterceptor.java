@@ -44,7 +44,7 @@ public interface CommandInterceptor {
   }
 
   /**
-   * Lets another server run a refused command of a client, which is halted until the reply has
+   * Lets another server run a refused command of a client, which is suspended until the reply has
    * come; or postpones the command. Must not block, since locks may be held.
    *
    * @param refusal what {@link #refuse} has returned

@@ -41,22 +41,6 @@ public final class Effects {
   /** The maximum length of a number with its length prefix and line ends. */
   private static final int NUMBER_MAX = 32;
 
-  /**
-   * How a worker handles the commands that it records for the append log and replicas: append,
-   * collect or discard them.
-   */
-  enum Mode {
-    /** Appends the recorded commands to the journal, which feeds the append log and replicas. */
-    APPEND,
-    /**
-     * Buffers the commands to propagate until another worker {@linkplain Effects#takeOver takes
-     * them over}.
-     */
-    COLLECT,
-    /** Propagates nothing, because the append log is being replayed or the server is closing. */
-    DISCARD
-  }
-
   private final Journal journal;
   private final JournalAppender appender;
   private final RecordBuffer buffer;
@@ -64,7 +48,10 @@ public final class Effects {
   private final Settings settings;
   private final Stores stores;
   private final boolean isRenaming;
-  private Mode mode;
+
+  /** Whether nothing is propagated, because the log is being replayed or the server is closing. */
+  private boolean isDiscarding;
+
   private boolean isKept;
 
   /**
@@ -109,7 +96,7 @@ public final class Effects {
   /** The number of arguments still to be added to the command that is being encoded. */
   private int missing;
 
-  Effects(ServerContext context, JournalAppender appender, Mode mode) {
+  Effects(ServerContext context, JournalAppender appender, boolean isDiscarding) {
     journal = context.journal();
     work = context.budget().work();
     buffer = new RecordBuffer(work);
@@ -117,7 +104,7 @@ public final class Effects {
     settings = context.settings();
     stores = context.keyspace().stores();
     isRenaming = context.commands().isRenaming();
-    this.mode = mode;
+    this.isDiscarding = isDiscarding;
   }
 
   /**
@@ -129,11 +116,9 @@ public final class Effects {
     // Sub-replicas get the primary's replication stream verbatim, so on a replica only the append
     // log needs the effects.
     isKept =
-        mode != Mode.DISCARD
+        !isDiscarding
             && targets != 0
-            && ((isCollecting() || appender.hasSource())
-                ? journal.log() != null
-                : journal.isRead());
+            && (appender.hasSource() ? journal.log() != null : journal.isRead());
   }
 
   /**
@@ -142,7 +127,7 @@ public final class Effects {
    */
   public void setTargets(int value) {
     targets = value;
-    isKept = mode != Mode.DISCARD && targets != 0 && journal.isRead();
+    isKept = !isDiscarding && targets != 0 && journal.isRead();
   }
 
   public int targets() {
@@ -223,7 +208,7 @@ public final class Effects {
    * command.
    */
   public void abandon() {
-    mode = Mode.DISCARD;
+    isDiscarding = true;
     isKept = false;
     forget();
   }
@@ -528,9 +513,7 @@ public final class Effects {
    * Appends the effects to the journal as one atomic record. The locks of their keys must be held.
    */
   public void append() {
-    if (isCollecting()) {
-      return;
-    }
+
     if (parts.isEmpty()) {
       append(commands > 1, partTargets);
     } else {
@@ -595,35 +578,6 @@ public final class Effects {
     }
     commands += part.commands;
     database = part.lastDatabase;
-  }
-
-  /**
-   * Makes this worker buffer the commands to propagate until another worker calls {@link
-   * #takeOver}. Used when a replica applies its primary's commands in parallel.
-   */
-  public void collect() {
-    assert mode != Mode.DISCARD;
-    mode = Mode.COLLECT;
-  }
-
-  public boolean isCollecting() {
-    return mode == Mode.COLLECT;
-  }
-
-  /**
-   * Moves the commands that another worker has buffered for propagation into this worker's journal
-   * record.
-   */
-  public void takeOver(Effects other) {
-    other.endPart();
-    for (Part part : other.parts) {
-      beginPart(part.targets);
-      add(other.buffer.bytes, part);
-    }
-    if (other.isLost) {
-      lose();
-    }
-    other.forget();
   }
 
   private void append(boolean isGroup, int to) {

@@ -65,7 +65,9 @@ final class HandlerRunner {
     }
     boolean failed = out.takeErrors();
     boolean isRetry = request.suspension().isRetry();
-    if (!isRetry) {
+    if (request.suspension().wantsThread()) {
+      return; // the command is counted when it runs again
+    } else if (!isRetry) {
       worker.stats().commands++;
     }
     if (request.suspension().waits()) {
@@ -121,9 +123,7 @@ final class HandlerRunner {
     if (tracking.isActive() && hasRun) {
       track(request);
     }
-    // Move values to the disk tier if needed, except on a parallel replay thread, which only
-    // borrows its shard locks from the replication thread.
-    if (stores.isUsed() && !worker.effects().isCollecting()) {
+    if (stores.isUsed()) {
       worker.storeRules().demote(request);
     }
     if (serverFlags.isWritableReplica()
@@ -131,6 +131,7 @@ final class HandlerRunner {
         && !request.session().isPrimary()) {
       executor.localExpiries().track(request);
     }
+    awaitLogIfRead(request);
     if (!worker.isNested()) {
       hold(worker, request.session(), out, written, worker.stats().dirty != changes);
     }
@@ -181,6 +182,7 @@ final class HandlerRunner {
         || !worker.optimisticReader().read(request, out)) {
       return false;
     }
+    awaitLogIfRead(request);
     worker.stats().commands++;
     time(worker, request, worker.timer().lastNanos(), out.length() - length);
     return true;
@@ -333,10 +335,10 @@ final class HandlerRunner {
   private void runAgainInBackground(
       Request request, CommandHandler handler, ShardBusyException miss) {
     LockWaiter waiter = new LockWaiter();
-    request.session().waiting().setDeferred();
+
     request
         .suspension()
-        .awaitToWrite(
+        .awaitToStartOver(
             () -> waiter.await(miss, serverFlags::isBusy),
             (again, out) -> {
               if (serverFlags.isBusy()) {
@@ -378,6 +380,7 @@ final class HandlerRunner {
         && interceptor.isPrimary()) {
       request.worker().hasReadAsPrimary = true;
     }
+    awaitLogIfRead(request); // the beginning of a long reply is sent while the handler runs
     if (stores.isUsed()) {
       request.worker().storeRules().begin(request);
     }
@@ -397,6 +400,13 @@ final class HandlerRunner {
       interceptor.replied(request, out, length);
     }
     return true;
+  }
+
+  /** Makes a reply that can show other clients' writes wait until the append log has them. */
+  private void awaitLogIfRead(Request request) {
+    if (serverFlags.readsAwaitLog() && revealsData(request)) {
+      request.worker().appender().awaitAll();
+    }
   }
 
   /** EXEC itself reveals data only if it fails because a watched key has changed. */

@@ -111,7 +111,10 @@ public final class HeldLocks {
       if (!locks.hasUndeclaredAccess()) {
         throw new IllegalStateException("keys that are not locked");
       }
-      locks.lockUndeclared(missing);
+      if (!locks.tryLock(missing)) {
+        locks.lockUndeclared(missing);
+        worker.readClockAfterWait();
+      }
       set |= missing;
     }
   }

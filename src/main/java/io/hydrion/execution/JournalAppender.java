@@ -17,7 +17,14 @@ public final class JournalAppender {
   /** Whether a reply waits until the current record is logged. False for expiry and eviction. */
   private boolean isAwaited;
 
+  /** Whether the latest replies must wait for the append log. */
+  private boolean awaitsLog;
+
+  /** The append log position that replies wait for, unless {@link #isPositionStale}. */
   private long position;
+
+  /** Whether replies depend on records that {@link #position} may not cover. */
+  private boolean isPositionStale;
 
   /** Whether small records are only staged in the journal, until {@link #endStaging}. */
   private boolean isStaging;
@@ -25,13 +32,7 @@ public final class JournalAppender {
   /** Whether staging continues from one client to the next, until {@link #endBatch}. */
   private boolean isInBatch;
 
-  /** Whether a reply must wait for a staged record, which {@link #position} does not cover yet. */
-  private boolean awaitsStaged;
-
   private final StagingBuffer staged = new StagingBuffer();
-
-  /** An append log position that covers all committed records. */
-  private long committedPosition;
 
   /**
    * The chunk of the primary's replication stream that ends with the running command. Empty if the
@@ -78,6 +79,7 @@ public final class JournalAppender {
             to | relayed);
     if (isAwaited && (to & Journal.LOG) != 0) {
       position = end;
+      awaitsLog = true;
     }
   }
 
@@ -89,7 +91,10 @@ public final class JournalAppender {
   /** Appends a gap to the journal in place of a record that had to be dropped. */
   void appendGap() {
     long end = journal.appendGap();
-    position = isAwaited ? end : position;
+    if (isAwaited) {
+      position = end;
+      awaitsLog = true;
+    }
   }
 
   private boolean tryStage(RecordBuffer record, boolean isGroup, int database, int to) {
@@ -101,7 +106,7 @@ public final class JournalAppender {
       return false;
     }
     if (isAwaited && (to & Journal.LOG) != 0) {
-      awaitsStaged = true;
+      awaitAll();
     }
     return true;
   }
@@ -117,7 +122,9 @@ public final class JournalAppender {
   void endStaging() {
     if (!isInBatch) {
       isStaging = false;
-      commit();
+      if (!staged.isEmpty()) {
+        commit();
+      }
     }
   }
 
@@ -131,42 +138,39 @@ public final class JournalAppender {
     endStaging();
   }
 
-  /** Commits all staged records, and returns an append log position that covers them. */
-  public long commit() {
-    if (!staged.isEmpty()) {
-      committedPosition = journal.commit(staged);
-    }
-    return committedPosition;
+  private void commit() {
+    position = journal.commit(staged);
+    isPositionStale = false;
+  }
+
+  /** Makes the latest replies wait until the append log has all records so far, of any worker. */
+  void awaitAll() {
+    awaitsLog = true;
+    isPositionStale = true;
+  }
+
+  /** Whether the latest replies must wait for the append log. */
+  boolean awaitsLog() {
+    return awaitsLog;
   }
 
   /**
-   * Returns whether the latest replies must wait for a staged record. If so, the caller has to wait
-   * for the result of a later {@link #commit}, and {@link #takePosition} leaves that record out.
+   * Returns whether the latest replies must wait for the append log, and forgets that. An event
+   * loop asks this after each client, and for the {@link #position} only when it sends their
+   * replies.
    */
-  public boolean takeAwaitsStaged() {
-    boolean taken = awaitsStaged;
-    awaitsStaged = false;
+  public boolean takeAwaitsLog() {
+    boolean taken = awaitsLog;
+    awaitsLog = false;
     return taken;
   }
 
-  /**
-   * The append log position that a reply has to wait for; 0: nothing has been appended since {@link
-   * #takePosition}.
-   */
-  long position() {
-    if (takeAwaitsStaged()) {
-      position = Math.max(position, commit());
+  /** Returns an append log position that covers all that this worker's replies depend on. */
+  public long position() {
+    if (isPositionStale) {
+      commit();
     }
     return position;
-  }
-
-  /** Returns {@link #position} and resets it to 0. */
-  public long takePosition() {
-    long taken = position();
-    if (taken != 0) {
-      position = 0;
-    }
-    return taken;
   }
 
   /**

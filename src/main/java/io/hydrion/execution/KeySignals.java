@@ -193,6 +193,11 @@ public final class KeySignals implements ChangeOrigin {
     record(entry, Reason.METADATA, "");
   }
 
+  /** Signals a change that fails a WATCH, but publishes no event. */
+  public void changedSilently(Entry entry) {
+    record(entry, Reason.WRITE, "");
+  }
+
   /**
    * Publishes the keyspace events for overwriting a value of type {@code old}. Does nothing if
    * {@code old} is null.

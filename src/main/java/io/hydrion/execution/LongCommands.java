@@ -1,7 +1,8 @@
 package io.hydrion.execution;
 
-import io.hydrion.execution.session.PendingReplies;
+import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.QueuedCommand;
+import io.hydrion.execution.session.ReplyBarrier;
 import io.hydrion.execution.session.Session;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.OwnedBytes;
@@ -11,10 +12,10 @@ import io.hydrion.store.ShardBusyException;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.ExecutorService;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
@@ -27,7 +28,7 @@ public final class LongCommands {
   /*
    * Commands that may access undeclared keys run one at a time anyway (see ShardLocks), so they get
    * a single dedicated thread. Several threads would only wake each other up, which costs more than
-   * most scripts. A batch that has to wait for a lock gives its thread back meanwhile.
+   * most scripts. A batch that has to wait for a lock or a pause gives its thread back meanwhile.
    *
    * A short command with undeclared keys normally runs on its event loop. It cannot be suspended
    * halfway, so it must not need a shard that a long command holds. It therefore excludes long
@@ -63,10 +64,11 @@ public final class LongCommands {
 
   private final ServerContext context;
   private final CommandExecutor executor;
-  private final ExecutorService threads = threads("hydrion-long-", THREADS);
-  private final ExecutorService undeclaredKeysThread = threads("hydrion-undeclared-", 1);
+  private final ThreadPoolExecutor threads = threads("hydrion-long-", THREADS);
+  private final ThreadPoolExecutor undeclaredKeysThread = threads("hydrion-undeclared-", 1);
   private final WorkerPool workers;
   private final AtomicInteger running = new AtomicInteger();
+  private final AtomicInteger batches = new AtomicInteger();
 
   /** Written only by the thread that has the permit for undeclared keys. */
   private volatile boolean isExcluded;
@@ -77,7 +79,7 @@ public final class LongCommands {
     this.workers = workers;
   }
 
-  private static ExecutorService threads(String name, int max) {
+  private static ThreadPoolExecutor threads(String name, int max) {
     ThreadPoolExecutor pool =
         new ThreadPoolExecutor(
             max,
@@ -99,7 +101,13 @@ public final class LongCommands {
    */
   public final class Batch {
     private final Session session;
+    private final ClientWait wait;
     private final boolean usesUndeclaredKeys;
+    private final Runnable task = () -> run(this);
+
+    /** Whether the batch waits without a thread. Whoever clears this owns the batch. */
+    private final AtomicBoolean isParked = new AtomicBoolean();
+
     private final List<QueuedCommand> commands = new ArrayList<>();
 
     /** The server's count of BUSY periods when the batch was queued. */
@@ -119,12 +127,13 @@ public final class LongCommands {
 
     // The replies that have not been sent yet, and what they have to wait for.
     private final ByteArrayOutputStream replies = new ByteArrayOutputStream();
-    private long position;
-    private @Nullable PendingReplies pending;
+    private ReplyBarrier barrier = ReplyBarrier.NONE;
 
-    private Batch(Session session, boolean usesUndeclaredKeys) {
+    private Batch(Session session, boolean usesUndeclaredKeys, QueuedCommand first) {
       this.session = session;
       this.usesUndeclaredKeys = usesUndeclaredKeys;
+      wait = session.suspend(ClientWait.Reason.OFFLOADED);
+      commands.add(first);
     }
 
     /**
@@ -145,43 +154,81 @@ public final class LongCommands {
     /** Hands the commands, and with them the session, over to another thread. */
     public void start() {
       session.waiting().lend();
-      submit();
+      batches.incrementAndGet();
+      session.memory().setOffloadedBytes(commands.stream().mapToLong(QueuedCommand::memory).sum());
+      context.clientMemory().update(session);
+      wait.onCancel(this::cancel);
+      park(this::submit);
+    }
+
+    private ThreadPoolExecutor pool() {
+      return usesUndeclaredKeys ? undeclaredKeysThread : threads;
     }
 
     private void submit() {
-      (usesUndeclaredKeys ? undeclaredKeysThread : threads).execute(() -> run(this));
+      pool().execute(task);
+    }
+
+    /** Gives up the calling thread, after arranging for the batch to be submitted. */
+    private void park(Runnable arrange) {
+      isParked.set(true);
+      arrange.run();
+      if (session.isClosing()) {
+        cancel();
+      }
+    }
+
+    /** Ends the batch of a closed client at once, unless a thread is running it. */
+    private void cancel() {
+      if (isParked.compareAndSet(true, false)) {
+        pool().remove(task);
+        context.pause().forget(session);
+        end();
+      }
+    }
+
+    private void end() {
+      endLockWait();
+      commands.clear();
+      batches.decrementAndGet();
+      session.memory().setOffloadedBytes(0);
+      session.waiting().giveBack();
+      wait.resume();
     }
 
     private void addReply(Worker worker, OwnedBytes reply) {
       if (reply.length() > JOINED_MAX) {
         sendReplies();
-        Blocking.reply(
-            session, reply, worker.appender().takePosition(), worker.takePendingReplies());
+        wait.reply(reply, worker.takeBarrier());
         return;
       }
-      position = Math.max(position, worker.appender().takePosition());
-      pending = PendingReplies.join(pending, worker.takePendingReplies(), replies.size());
+      barrier = barrier.followedBy(worker.takeBarrier(), replies.size());
       replies.write(reply.array(), 0, reply.length());
       reply.release();
     }
 
     private void sendReplies() {
-      Blocking.reply(session, OwnedBytes.wrap(replies.toByteArray()), position, pending);
+      wait.reply(OwnedBytes.wrap(replies.toByteArray()), barrier);
       replies.reset();
-      position = 0;
-      pending = null;
+      barrier = ReplyBarrier.NONE;
     }
 
     /** Submits the rest of the batch again when its next command may get its locks. */
-    private void suspend(ShardBusyException miss) {
+    private void awaitLock(ShardBusyException miss) {
       sendReplies();
-      if (waiter == null) {
-        waiter = new LockWaiter();
-      }
-      waiter.whenFree(miss, this::submit);
+      LockWaiter current = waiter == null ? new LockWaiter() : waiter;
+      waiter = current;
+      park(() -> current.whenFree(miss, this::submit));
       if (context.flags().isBusy()) {
         context.keyspace().locks().wakeWaiters(); // the server has become BUSY meanwhile
       }
+    }
+
+    /** Submits the rest of the batch again when the pause may be over. */
+    private void awaitUnpause(PausedException paused) {
+      sendReplies();
+      endLockWait();
+      park(() -> context.pause().postpone(session, paused.round, this::submit));
     }
 
     private void endLockWait() {
@@ -193,18 +240,17 @@ public final class LongCommands {
   }
 
   /**
-   * Starts a batch with a validated command and blocks its client. No lock is held.
+   * Starts a batch with a validated command and suspends its client. No lock is held.
    *
    * @return null when there is no memory for a copy of the command
    */
   @Nullable Batch begin(Request request) {
-    Batch batch = new Batch(request.session(), request.hasFlag(CommandFlags.UNDECLARED_KEYS));
-    if (!batch.add(request)) {
+    try {
+      return new Batch(
+          request.session(), request.hasFlag(CommandFlags.UNDECLARED_KEYS), request.queue());
+    } catch (NoMemoryException e) {
       return null;
     }
-    request.session().setHalt(Session.Halt.BLOCKED);
-    request.session().waiting().setDeferred();
-    return batch;
   }
 
   /**
@@ -222,34 +268,39 @@ public final class LongCommands {
     return true;
   }
 
+  boolean hasBatches() {
+    return batches.get() > 0;
+  }
+
   void endExclusion() {
     isExcluded = false;
   }
 
   private void run(Batch batch) {
+    if (!batch.isParked.compareAndSet(true, false)) {
+      return; // it has been cancelled
+    }
     Worker worker = workers.take();
     try {
       runAll(worker, batch);
       batch.sendReplies();
     } catch (ShardBusyException busy) {
       workers.release(worker);
-      batch.suspend(busy);
+      batch.awaitLock(busy);
+      return;
+    } catch (PausedException paused) {
+      workers.release(worker);
+      batch.awaitUnpause(paused);
       return;
     } catch (RuntimeException e) {
       // Close the connection after an internal error, or the client would wait forever for its
       // reply.
       batch.session.output().close(true);
-      end(batch);
+      batch.end();
       throw e;
     }
     workers.release(worker);
-    end(batch);
-  }
-
-  private static void end(Batch batch) {
-    batch.endLockWait();
-    batch.session.waiting().giveBack();
-    batch.session.output().resume();
+    batch.end();
   }
 
   private void runAll(Worker worker, Batch batch) {
@@ -290,7 +341,7 @@ public final class LongCommands {
           worker,
           batch.isRefused
               ? executor.refuseOffloaded(worker, request, context.flags().busyError())
-              : executor.offload(worker, request, batch.waiter != null));
+              : executor.offload(worker, request, batch.waiter));
       if (worker.hasHeldMessages()) {
         // The client's own messages follow the reply. Both are queued while the locks are held.
         batch.sendReplies();

@@ -1,11 +1,15 @@
 package io.hydrion.execution;
 
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.store.Entry;
+import io.hydrion.store.LockWaiter;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
+import io.hydrion.store.ShardBusyException;
 import io.hydrion.util.ByteKey;
+import io.hydrion.util.NonBlockingThreads;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -43,12 +47,32 @@ public final class RequestLocks {
   }
 
   /**
-   * Runs a task while no other command or script has a shard, for a command that has no keys and is
-   * not nested. It waits like {@link #beginStep}.
+   * Runs an administrative task while no other command, transaction or script is running, as in
+   * Redis. A nested command runs it at once, under the locks of its transaction. The command has no
+   * keys, and waits like {@link #beginStep}.
+   *
+   * @throws CommandError if a script that it waits for makes the server BUSY
    */
-  public @Nullable String underAllLocks(Supplier<@Nullable String> task) {
-    assert !request.isNested();
-    worker.locks().awaitAll(request.keyspace().allShards(), true);
+  public <T extends @Nullable Object> T betweenCommands(Supplier<T> task) {
+    if (request.isNested() || request.isReplaying()) {
+      return task.get();
+    }
+    try (LockWaiter waiter = new LockWaiter()) {
+      ServerFlags flags = worker.context().flags();
+      while (true) {
+        try {
+          worker.locks().holdAll(request.keyspace().allShards(), true);
+          break;
+        } catch (ShardBusyException busy) {
+          if (flags.isBusy()) {
+            throw new CommandError(flags.busyError());
+          } else if (NonBlockingThreads.isCurrent()) {
+            throw busy;
+          }
+          waiter.await(busy, flags::isBusy);
+        }
+      }
+    }
     try {
       return task.get();
     } finally {

@@ -303,7 +303,7 @@ public final class StoreRules {
    *
    * @param mayTakeLong if false, slow work is left to the disk tier's threads
    */
-  void demote(NamedStore store, boolean mayTakeLong) {
+  private void demote(NamedStore store, boolean mayTakeLong) {
     Stores.Tier tier = stores.tier();
     if (store.isTiered() && (mayTakeLong || tier == null || !tier.disk().isBehind())) {
       store.demote(store.options().maxmemory(), worker.nowMillis(), mayTakeLong);

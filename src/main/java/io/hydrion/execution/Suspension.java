@@ -5,7 +5,6 @@ import io.hydrion.execution.session.DatabaseKey;
 import io.hydrion.execution.session.InternalSession;
 import io.hydrion.execution.session.QueuedCommand;
 import io.hydrion.memory.NoMemoryException;
-import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.ByteKey;
 import java.nio.ByteBuffer;
@@ -32,8 +31,18 @@ public final class Suspension {
   /** What ends a wait in place of a key that becomes ready, and how the command then continues. */
   record Signal(CompletableFuture<?> future, Work work) {}
 
+  /** How a command continues after its background work. */
+  enum Continuation {
+    /** It only replies. */
+    REPLIES,
+    /** It completes a write, if the server still takes writes. */
+    WRITES,
+    /** It has done nothing yet, so it passes all checks again. */
+    STARTS_OVER
+  }
+
   /** Work to do without locks before a command can be finished. */
-  record Work(Runnable task, CommandHandler then, Runnable last, boolean thenWrites) {}
+  record Work(Runnable task, CommandHandler then, Runnable last, Continuation continuation) {}
 
   private final Request request;
   private Map<DatabaseKey, Long> attempts = new HashMap<>();
@@ -152,7 +161,7 @@ public final class Suspension {
    *     of that key does not end the wait.
    * @param timeoutMillis 0: no timeout
    * @param rewritten returns an argument's new value, or null to keep it
-   * @param then continues the command as after {@link #awaitToWrite}, if the user may still run it
+   * @param then continues the command, if it may still run
    * @param last runs once, however the wait ends; it must not block
    */
   public void blockUntil(
@@ -163,15 +172,7 @@ public final class Suspension {
       IntFunction<byte @Nullable []> rewritten,
       CommandHandler then,
       Runnable last) {
-    CommandHandler authorized =
-        (again, out) -> {
-          String refusal = Authorization.refuse(again.session(), again);
-          if (refusal != null) {
-            throw new CommandError(refusal);
-          }
-          then.handle(again, out);
-        };
-    Work rest = new Work(() -> {}, authorized, last, request.isWrite());
+    Work rest = new Work(() -> {}, then, last, Continuation.STARTS_OVER);
     try {
       request.budget().reserve(BlockedClient.memory(1, request.byteCount()));
       List<DatabaseKey> keys = key == 0 ? List.of() : List.of(key(key));
@@ -231,7 +232,7 @@ public final class Suspension {
    */
   public void await(Runnable task, CommandHandler then, Runnable last) {
     waits = true;
-    work = new Work(task, then, last, false);
+    work = new Work(task, then, last, Continuation.REPLIES);
   }
 
   /**
@@ -241,7 +242,28 @@ public final class Suspension {
    */
   public void awaitToWrite(Runnable task, CommandHandler then, Runnable last) {
     waits = true;
-    work = new Work(task, then, last, request.isWrite());
+    work =
+        new Work(task, then, last, request.isWrite() ? Continuation.WRITES : Continuation.REPLIES);
+  }
+
+  /** Makes the client wait for a background task, after which the command starts over. */
+  void awaitToStartOver(Runnable task, CommandHandler handler, Runnable last) {
+    waits = true;
+    work = new Work(task, handler, last, Continuation.STARTS_OVER);
+  }
+
+  /**
+   * Gives up a command that has taken too long for its event loop, and runs it again on a thread of
+   * its own. It must have had no effects, and {@link #mayOffload} must hold. The handler must not
+   * reply.
+   */
+  public void offload() {
+    waits = true;
+  }
+
+  /** Whether the handler has called {@link #offload}. */
+  boolean wantsThread() {
+    return waits && wait == null && work == null && !retried;
   }
 
   /**

@@ -12,6 +12,7 @@ import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.security.acl.AclLog;
 import io.hydrion.security.acl.Denial;
@@ -216,6 +217,7 @@ public final class Transactions {
   private void run(Worker worker, Session session, Transaction transaction, RespWriter out) {
     out.array(transaction.size());
     Request request = worker.beginNested();
+    session.auth().pin();
     try {
       for (QueuedCommand command : transaction.commands()) {
         request.point(command, session);
@@ -225,8 +227,14 @@ public final class Transactions {
         } else {
           out.error(NO_LONGER_ALLOWED + reason(denial));
         }
+        if (command.command().has(CommandFlags.ADMIN | CommandFlags.NO_AUTH)) {
+          // The transaction sees its own changes of the user, by ACL SETUSER or AUTH.
+          session.auth().unpin();
+          session.auth().pin();
+        }
       }
     } finally {
+      session.auth().unpin();
       worker.endNested();
     }
   }

@@ -7,6 +7,7 @@ import io.hydrion.execution.metrics.CommandTimer;
 import io.hydrion.execution.metrics.WorkerStats;
 import io.hydrion.execution.pubsub.MessageSender;
 import io.hydrion.execution.session.PendingReplies;
+import io.hydrion.execution.session.ReplyBarrier;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.memory.OwnedBytes;
@@ -65,6 +66,9 @@ public final class Worker implements MessageSender {
   private @Nullable Request servingRequest;
   private @Nullable RespWriter servingOut;
   private long nowMillis;
+
+  /** The time at which keys count as expired; see {@link #expiryMillis}. */
+  private long expiryMillis;
 
   /**
    * The time in microseconds that all commands of the current script or transaction see, or 0 until
@@ -142,12 +146,11 @@ public final class Worker implements MessageSender {
     notifier = new KeyspaceNotifier(context.flags(), context.pubSub());
     locks = new HeldLocks(context.keyspace(), this);
     appender = new JournalAppender(context.journal());
-    effects =
-        new Effects(context, appender, replaying ? Effects.Mode.DISCARD : Effects.Mode.APPEND);
+    effects = new Effects(context, appender, replaying);
     optimisticReader = new OptimisticReader(context.keyspace(), stats);
     prefetch = new Prefetch(context.commands(), context.keyspace());
     request = new Request(this);
-    nowMillis = context.clock().millis();
+    readClock();
   }
 
   /**
@@ -272,7 +275,28 @@ public final class Worker implements MessageSender {
   public void readClock() {
     if (depth == 0) {
       nowMillis = context.clock().millis();
+      expiryMillis = nowMillis;
     }
+  }
+
+  /**
+   * Reads the clock after a script has waited for a further shard, so that the TTLs which it sets
+   * start when it really runs.
+   */
+  void readClockAfterWait() {
+    long now = context.clock().millis();
+    if (now > nowMillis + 1) {
+      nowMillis = now;
+      nestedMicros = 0;
+    }
+  }
+
+  /**
+   * The time at which keys count as expired, in ms since the epoch. Unlike {@link #nowMillis}, it
+   * never advances within a script, so no key expires between two of its commands.
+   */
+  long expiryMillis() {
+    return expiryMillis;
   }
 
   // ---- running a client's batch
@@ -495,7 +519,7 @@ public final class Worker implements MessageSender {
     return writer;
   }
 
-  // ---- replies that wait for replicas
+  // ---- replies that wait for the append log or for replicas
 
   /**
    * Marks the latest reply as held until replicas have acknowledged all changes so far.
@@ -516,22 +540,23 @@ public final class Worker implements MessageSender {
     held.add((int) (written - to.drained()), to.length(), 0, isChange, needsAll);
   }
 
-  /**
-   * Returns and clears the record of which replies in {@link #out} must wait for replicas. Returns
-   * null if none must.
-   */
-  public @Nullable PendingReplies takePendingReplies() {
+  /** Returns what the replies in {@link #out} must wait for, and forgets it. */
+  public ReplyBarrier takeBarrier() {
     PendingReplies taken = pendingReplies;
     if (taken != null) {
       pendingReplies = null;
     }
-    return withOffset(taken);
+    return ReplyBarrier.of(appender.takeAwaitsLog() ? appender.position() : 0, withOffset(taken));
   }
 
-  @Nullable PendingReplies takeServedUnconfirmed() {
+  /**
+   * Returns what the reply in {@link #servingOut} must wait for. That includes the write that has
+   * ended its client's wait, whose own reply keeps its barrier.
+   */
+  ReplyBarrier takeServedBarrier() {
     PendingReplies taken = servedUnconfirmed;
     servedUnconfirmed = null;
-    return withOffset(taken);
+    return ReplyBarrier.of(appender.awaitsLog() ? appender.position() : 0, withOffset(taken));
   }
 
   /**
@@ -554,8 +579,8 @@ public final class Worker implements MessageSender {
    */
   public void publishChanges() {
     keyChanges.deliver();
-    // A parallel replay thread leaves its notices to the replication thread, which owns the locks.
-    if (changes.hasNotices() && !replaying && !effects.isCollecting()) {
+
+    if (changes.hasNotices() && !replaying) {
       boolean wasHolding = holdsMessages;
       holdsMessages = true;
       try {

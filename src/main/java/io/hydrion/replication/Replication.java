@@ -516,11 +516,6 @@ public final class Replication implements AutoCloseable {
     }
   }
 
-  /** Whether writes are refused because of min-replicas-to-write. */
-  public boolean lacksReplicas() {
-    return (context.flags().restrictions() & ServerFlags.LACKS_REPLICAS) != 0;
-  }
-
   /** Whether reads are refused because of replica-serve-stale-data. */
   public boolean isStale() {
     return (context.flags().restrictions() & ServerFlags.STALE) != 0;

@@ -23,6 +23,7 @@ import io.hydrion.security.acl.Denial;
 import io.hydrion.security.acl.User;
 import io.hydrion.store.NamedStore;
 import io.hydrion.util.text.DoubleText;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Runs the commands that a script calls. Belongs to a {@link LuaHost}. */
@@ -44,6 +45,7 @@ final class CommandCaller {
   private int[] lengths = new int[16];
 
   private long repliedBytes;
+  private boolean hasPinned;
 
   private @Nullable Worker worker;
   private @Nullable Request request;
@@ -70,6 +72,7 @@ final class CommandCaller {
     Worker w = current.caller.worker();
     worker = w;
     request = w.beginNested();
+    hasPinned = current.session.auth().pin();
     session.auth().impersonate(current.session);
     session.selectDatabase(current.session.database());
     session.modes().isNoTouch = current.session.modes().isNoTouch;
@@ -84,6 +87,9 @@ final class CommandCaller {
     assert w != null;
     w.effects().setTargets(RedisLibrary.REPL_ALL);
     w.endNested();
+    if (hasPinned && run != null) {
+      run.session.auth().unpin();
+    }
     worker = null;
     request = null;
     run = null;
@@ -130,7 +136,7 @@ final class CommandCaller {
     Request running = request;
     ScriptRun current = run;
     assert w != null && running != null && current != null;
-    current.watchIfSlow(w.timeSliceEndedNanos());
+
     CommandSpec command = resolve(running, args.length);
     String refusal = refuse(current, running, command, args.length);
     if (refusal != null) {
@@ -140,7 +146,11 @@ final class CommandCaller {
       }
       return ScriptErrors.counted(lua, refusal);
     }
-    current.hasWritten |= running.command().has(CommandFlags.WRITE);
+    if (running.command().has(CommandFlags.CHANGES)
+        && !current.beginEffect(running.command().has(CommandFlags.WRITE))) {
+      throw ScriptErrors.raise(
+          ScriptErrors.ofReply(lua, Objects.requireNonNull(current.killError())));
+    }
     out.clear();
     executor.runNested(w, running, out);
     repliedBytes += out.length();
@@ -156,7 +166,7 @@ final class CommandCaller {
     ScriptRun current = run;
     assert running != null && current != null;
     CommandSpec command = resolve(running, args.length);
-    User user = current.session.auth().account();
+    User user = current.session.auth().effectiveUser();
     return command == null
         ? null
         : user == null || user.check(command, running, session.database()) == null;
@@ -182,8 +192,8 @@ final class CommandCaller {
     } else if (command.has(CommandFlags.NOSCRIPT) && !context.flags().areScriptChecksDisabled()) {
       return "ERR This Redis command is not allowed from script";
     }
-    ServerFlags flags = context.flags();
-    if ((flags.restrictions() & ServerFlags.STALE) != 0 && !command.has(CommandFlags.STALE)) {
+    String error = stateError(current, request);
+    if (Errors.STALE.equals(error)) {
       return "ERR Can not execute the command on a stale replica";
     }
     Denial denial = Authorization.check(current.session, request, AclLog.Context.LUA);
@@ -196,18 +206,24 @@ final class CommandCaller {
     String full = command.has(CommandFlags.DENYOOM) ? enterStore(current, request) : null;
     if (full != null) {
       return full;
-    } else if (!command.has(CommandFlags.WRITE) || current.hasWritten) {
-      return null;
-    } else if (request.isReplaying() || current.session.isPrimary()) {
-      return null; // a replayed or replicated script was already accepted when it first ran
     }
-    if ((flags.restrictions() & ServerFlags.LACKS_REPLICAS) != 0) {
-      return Errors.NO_REPLICAS;
-    }
-    String error = flags.writeError();
-    return error == null && current.lacksMemory && command.has(CommandFlags.DENYOOM)
-        ? Errors.OUT_OF_MEMORY
-        : error;
+    boolean lacksMemory =
+        current.lacksMemory
+            && command.has(CommandFlags.DENYOOM)
+            && !current.hasWritten()
+            && !current.caller.isReplaying();
+    return error == null && lacksMemory ? Errors.OUT_OF_MEMORY : error;
+  }
+
+  /**
+   * Returns the error if the server's state refuses a command. Once a script has written, it must
+   * be able to finish. A replayed or replicated script was accepted when it first ran.
+   */
+  private @Nullable String stateError(ScriptRun current, Request request) {
+    CommandSpec command = request.command();
+    return current.hasWritten() || current.caller.isReplaying()
+        ? null
+        : context.flags().refusal(command.flags(), ServerFlags.BUSY | ServerFlags.LOADING);
   }
 
   /**

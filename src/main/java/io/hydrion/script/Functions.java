@@ -291,16 +291,20 @@ public final class Functions {
     }
     int keys = Scripts.keys(request, "ERR Bad number of keys provided");
     scripts.checkRunnable(request, function.flags(), isReadOnly);
-    ScriptRun run = scripts.newRun(function.name(), true, request, function.flags(), isReadOnly);
+    ScriptRun run =
+        scripts.newRun(host, function.name(), true, request, function.flags(), isReadOnly);
     host.lua().setOwner(function.owner());
-    run.run(function.isBounded(), () -> host.call(run, function.callback(), keys, out));
+    host.call(run, function.callback(), keys, out);
   }
 
   // ---- what is running
 
   /** Writes the FUNCTION STATS reply: the running function and the totals. */
-  public void describe(RespWriter out) {
-    ScriptRun run = scripts.running().oldest();
+  public void describe(Request request, RespWriter out) {
+    scripts.running().inspect(request, out, this::describe);
+  }
+
+  private void describe(@Nullable ScriptRun run, RespWriter out) {
     if (run != null && !run.isFunction) {
       out.error(RunningScripts.BUSY_SCRIPT);
       return;
@@ -331,12 +335,8 @@ public final class Functions {
     out.integer(count());
   }
 
-  /**
-   * Kills the longest-running function.
-   *
-   * @return the error reply, or null if the function will stop soon
-   */
-  public @Nullable String kill() {
-    return scripts.running().kill(true);
+  /** Answers FUNCTION KILL, which kills the longest-running function. */
+  public void kill(Request request, RespWriter out) {
+    scripts.running().kill(request, out, true);
   }
 }

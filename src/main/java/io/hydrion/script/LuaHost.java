@@ -36,9 +36,22 @@ final class LuaHost {
   private final LuaState lua;
   private final CommandCaller caller;
   private final MemoryBudget budget;
+  private final RunningScripts running;
   private long preparedBytes;
 
-  LuaHost(ServerContext context, CommandExecutor executor, Rand48 random, LuaMemory memory) {
+  /** The program that is running, or null. Other threads read it to watch and kill the program. */
+  private volatile @Nullable ScriptRun current;
+
+  /** Whether {@link RunningScripts} knows this host. */
+  volatile boolean isWatched;
+
+  LuaHost(
+      ServerContext context,
+      CommandExecutor executor,
+      Rand48 random,
+      LuaMemory memory,
+      RunningScripts running) {
+    this.running = running;
     lua = Sandbox.open(context.settings(), context.clock(), random, memory);
     budget = context.budget();
     caller = new CommandCaller(context, executor, lua);
@@ -110,17 +123,24 @@ final class LuaHost {
   private void run(ScriptRun run, int keys, RespWriter out, Program program) {
     Request request = run.caller;
     caller.begin(run);
-    run.setHost(this);
+    current = run;
     try {
+      running.begin(run);
       LuaTable names = arguments(request, HEAD, HEAD + keys);
       Object result =
           LuaFunction.first(program.run(names, arguments(request, HEAD + keys, request.argc())));
       reply(result, out);
     } catch (LuaError e) {
+      if (run.isAbandoned()) {
+        request.suspension().offload();
+        return;
+      }
       boolean isNew = !(e.value() instanceof LuaTable table && ScriptErrors.isCounted(table));
       out.error(ScriptErrors.describe(e, run.name), isNew);
     } finally {
       caller.end();
+      current = null;
+      running.end(run);
     }
   }
 
@@ -154,15 +174,21 @@ final class LuaHost {
     new LuaToResp(out, caller.isResp3(), lua.heldBytes()).write(result, budget.work());
   }
 
-  /** Kills the running program after its current step. */
-  void kill(ScriptRun run, String error) {
-    lua.interrupt(() -> end(run, error));
+  @Nullable ScriptRun current() {
+    return current;
+  }
+
+  /** Makes the running program check after its current step whether it has been killed. */
+  void interrupt() {
+    lua.interrupt(this::endIfKilled);
   }
 
   /** Raises an error repeatedly, so that a program cannot continue by catching it. */
-  private void end(ScriptRun run, String error) {
-    if (caller.run() == run) {
-      kill(run, error);
+  private void endIfKilled() {
+    ScriptRun run = current;
+    String error = run == null ? null : run.killError();
+    if (error != null) {
+      interrupt();
       throw ScriptErrors.raise(ScriptErrors.ofReply(lua, error));
     }
   }

@@ -2,19 +2,26 @@ package io.hydrion.script;
 
 import static io.hydrion.config.Directives.BUSY_REPLY_THRESHOLD;
 
+import io.hydrion.execution.CommandExecutor;
+import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.Worker;
 import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
+import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Scheduler;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -35,12 +42,24 @@ final class RunningScripts {
   private static final Logger LOG = LoggerFactory.getLogger(RunningScripts.class);
   private static final long CHECK_MILLIS = 20;
 
+  /**
+   * A script that has run for this long is in the way: it leaves its event loop, and can be killed.
+   */
+  private static final long SHORT_MILLIS_MAX = 100;
+
   /** How long shutdown waits for scripts that have performed writes. */
   private static final long CLOSE_MILLIS = 1000;
 
   private final ServerContext context;
+  private final CommandExecutor executor;
   private final Scheduler timers;
-  private final Set<ScriptRun> running = ConcurrentHashMap.newKeySet();
+
+  /**
+   * The hosts that have run a script since the watchdog's last check. Registering each run instead
+   * would cost more than a short script.
+   */
+  private final Set<LuaHost> hosts = ConcurrentHashMap.newKeySet();
+
   private final AtomicBoolean isWatched = new AtomicBoolean();
   private volatile @Nullable ScriptRun slow;
   private volatile boolean isClosed;
@@ -48,25 +67,54 @@ final class RunningScripts {
   /** The number of calls of {@link #killingSlowReaders} in progress. */
   private final AtomicInteger killRequests = new AtomicInteger();
 
-  RunningScripts(ServerContext context) {
+  RunningScripts(ServerContext context, CommandExecutor executor) {
+    this.executor = executor;
     timers = context.timers();
     this.context = context;
   }
 
+  /** Watches a run, which has just become its host's current one. */
   void begin(ScriptRun run) {
-    running.add(run);
+    if (!run.host.isWatched) {
+      watch(run.host);
+    }
     if (isClosed) {
       run.kill(KILLED);
     }
+  }
+
+  private synchronized void watch(LuaHost host) {
+    host.isWatched = true;
+    hosts.add(host);
     scheduleWatchdog();
   }
 
+  /** Stops watching the idle hosts. Of this and {@link #begin}, one sees the other's write. */
+  private synchronized void forgetIdleHosts() {
+    for (LuaHost host : hosts) {
+      host.isWatched = false;
+      if (host.current() == null) {
+        hosts.remove(host);
+      } else {
+        host.isWatched = true;
+      }
+    }
+  }
+
+  private List<ScriptRun> running() {
+    return hosts.stream().map(LuaHost::current).filter(Objects::nonNull).toList();
+  }
+
+  private static boolean isRunning(ScriptRun run) {
+    return run.host.current() == run;
+  }
+
+  /** Called when a run is no longer its host's current one. */
   void end(ScriptRun run) {
-    if (isClosed && run.isKilled() && run.hasWritten) {
+    if (isClosed && run.killError() != null && run.hasWritten()) {
       // Never propagate the partial effects of a killed script.
       run.caller.worker().effects().abandon();
     }
-    running.remove(run);
     if (slow != null || (context.flags().restrictions() & ServerFlags.BUSY) != 0) {
       // Clear the BUSY state before replying, or the client's next command would be refused.
       findSlow();
@@ -85,30 +133,44 @@ final class RunningScripts {
     isWatched.set(false);
     findSlow();
     ScriptRun found = slow;
-    if (found != null && !found.hasWritten && killRequests.get() > 0) {
-      found.kill(KILLED);
+    if (found != null && killRequests.get() > 0) {
+      found.tryKill(KILLED);
     }
-    stopIfHeapIsExhausted();
-    if (!running.isEmpty()) {
+    List<ScriptRun> runs = running();
+    for (ScriptRun run : runs) {
+      if (millis(run) >= SHORT_MILLIS_MAX) {
+        run.tryAbandon();
+      }
+    }
+    stopIfHeapIsExhausted(runs);
+    forgetIdleHosts();
+    if (!hosts.isEmpty()) {
       scheduleWatchdog();
     }
   }
 
   /**
-   * Kills long-running scripts if the heap is exhausted. This covers what their own memory
-   * accounting misses: their stacks, and many scripts growing at once.
+   * Kills long-running scripts that hold much memory, if the heap is exhausted. This covers what
+   * their own accounting misses, such as many scripts growing at once.
    */
-  private void stopIfHeapIsExhausted() {
-    List<ScriptRun> suspects = running.stream().filter(run -> millis(run) >= CHECK_MILLIS).toList();
+  private void stopIfHeapIsExhausted(List<ScriptRun> runs) {
+    List<ScriptRun> suspects =
+        runs.stream()
+            .filter(
+                run ->
+                    millis(run) >= CHECK_MILLIS && run.host.lua().heldBytes() > Heap.UNCHECKED_MAX)
+            .toList();
     if (!suspects.isEmpty() && Heap.isExhausted()) {
       // If the heap is full because of stored keys rather than script memory, do not kill scripts
       // that have written: eviction frees memory as they go, and killing them would leave their
       // writes half done.
       boolean isStoreAtFault =
           context.budget().work().available() >= 0 && !context.budget().isWithinLimit();
-      suspects.stream()
-          .filter(run -> !(run.hasWritten && isStoreAtFault))
-          .forEach(run -> run.kill(NoMemoryException.WORK_ERROR));
+      for (ScriptRun run : suspects) {
+        if (!run.tryKill(NoMemoryException.WORK_ERROR) && !isStoreAtFault) {
+          run.kill(NoMemoryException.WORK_ERROR);
+        }
+      }
     }
   }
 
@@ -123,7 +185,7 @@ final class RunningScripts {
     }
     slow = found;
     // Check again: the script may have ended before it was marked as slow.
-    if (found != null && !running.contains(found)) {
+    if (found != null && !isRunning(found)) {
       findSlow();
       return;
     }
@@ -152,8 +214,63 @@ final class RunningScripts {
   }
 
   /** The longest-running script, or null if none is running. */
-  @Nullable ScriptRun oldest() {
-    return running.stream().min(Comparator.comparingLong(run -> run.beganNanos)).orElse(null);
+  private @Nullable ScriptRun oldest() {
+    return running().stream().min(Comparator.comparingLong(run -> run.beganNanos)).orElse(null);
+  }
+
+  /**
+   * Answers a command that is about the running script. Redis runs such a command only between
+   * scripts, or once one is slow, so it first waits a moment for the longest-running script to end.
+   *
+   * @param answer gets that script if it is still running, or else null
+   */
+  void inspect(
+      Request request, RespWriter out, BiConsumer<@Nullable ScriptRun, RespWriter> answer) {
+    ScriptRun run = suspect();
+    if (run != null && isOverdue(run)) {
+      answer.accept(run, out);
+    } else if (!request.suspension().mayBlock() || (run == null && !executor.hasLongCommands())) {
+      answer.accept(null, out);
+    } else {
+      AtomicReference<@Nullable ScriptRun> found = new AtomicReference<>();
+      request
+          .suspension()
+          .await(
+              () -> found.set(awaitOverdue()), (again, reply) -> answer.accept(found.get(), reply));
+    }
+  }
+
+  /**
+   * Returns the script that an operator is after: the longest-running one. Among slow scripts, one
+   * that can be killed comes first, since the others may only be waiting for its shards.
+   */
+  private @Nullable ScriptRun suspect() {
+    return running().stream()
+        .min(
+            Comparator.comparing((ScriptRun run) -> !isOverdue(run))
+                .thenComparing(ScriptRun::hasWritten)
+                .thenComparingLong(run -> run.beganNanos))
+        .orElse(null);
+  }
+
+  private boolean isOverdue(ScriptRun run) {
+    return run == slow || millis(run) >= SHORT_MILLIS_MAX;
+  }
+
+  /** Waits a moment for a script to become overdue. Returns null if all scripts end in time. */
+  private @Nullable ScriptRun awaitOverdue() {
+    ScriptRun run = suspect();
+    long waitedMillis = 0; // counted here as well, because the server's clock may stand still
+    for (int i = 0; i < 2 * SHORT_MILLIS_MAX && (run != null || executor.hasLongCommands()); i++) {
+      if (run != null && (isOverdue(run) || waitedMillis >= SHORT_MILLIS_MAX)) {
+        return run;
+      }
+      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1));
+      ScriptRun next = suspect();
+      waitedMillis = next == run ? waitedMillis + 1 : 0;
+      run = next;
+    }
+    return null;
   }
 
   /**
@@ -161,24 +278,27 @@ final class RunningScripts {
    * others that have not written are killed too, because Redis would have refused them.
    *
    * @param isFunction whether it must be a function rather than a script
-   * @return the error reply, or null if the script will stop soon
    */
-  @Nullable String kill(boolean isFunction) {
-    ScriptRun run = oldest();
+  void kill(Request request, RespWriter out, boolean isFunction) {
+    inspect(request, out, (run, reply) -> reply.okOr(kill(run, isFunction)));
+  }
+
+  /** Returns the error reply, or null if the script will stop soon. */
+  private @Nullable String kill(@Nullable ScriptRun run, boolean isFunction) {
+    boolean isBusy = slow != null;
     if (run == null) {
       return "NOTBUSY No scripts in execution right now.";
-    } else if (run.hasWritten) {
+    } else if (run.isFunction != isFunction && !run.hasWritten()) {
+      return run.isFunction ? BUSY_FUNCTION : BUSY_SCRIPT;
+    }
+    List<ScriptRun> others = isBusy ? running() : List.of();
+    if (!run.tryKill(KILLED)) {
       return "UNKILLABLE Sorry the script already executed write commands against the dataset. You"
           + " can either wait the script termination or kill the server in a hard way using the"
           + " SHUTDOWN NOSAVE command.";
-    } else if (run.isFunction != isFunction) {
-      return run.isFunction ? BUSY_FUNCTION : BUSY_SCRIPT;
     }
     LOG.info("Lua script killed by user with SCRIPT KILL.");
-    List<ScriptRun> victims = slow == null ? List.of(run) : List.copyOf(running);
-    victims.stream()
-        .filter(each -> each == run || !each.hasWritten)
-        .forEach(each -> each.kill(KILLED));
+    others.forEach(each -> each.tryKill(KILLED));
     return null;
   }
 
@@ -194,8 +314,8 @@ final class RunningScripts {
 
   /** Waits for the currently running scripts to end, for at most about {@code millis} ms. */
   void awaitEnd(long millis) {
-    List<ScriptRun> awaited = List.copyOf(running);
-    for (long i = 0; i < millis && awaited.stream().anyMatch(running::contains); i++) {
+    List<ScriptRun> runs = running();
+    for (long i = 0; i < millis && runs.stream().anyMatch(RunningScripts::isRunning); i++) {
       LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1));
     }
   }
@@ -203,8 +323,14 @@ final class RunningScripts {
   /** Kills all scripts. Those that have performed writes get a short grace period first. */
   void close() {
     isClosed = true;
-    running.stream().filter(run -> !run.hasWritten).forEach(run -> run.kill(KILLED));
+    running().forEach(run -> run.tryKill(KILLED));
     awaitEnd(CLOSE_MILLIS);
-    running.forEach(run -> run.kill(KILLED));
+    running().forEach(run -> run.kill(KILLED));
+  }
+
+  /** Whether a script has occupied a worker's thread for long. */
+  boolean occupies(Worker worker) {
+    return !hosts.isEmpty()
+        && running().stream().anyMatch(run -> run.caller.worker() == worker && isOverdue(run));
   }
 }

@@ -24,6 +24,9 @@ final class Script {
   /** Whether the script may be evicted. */
   volatile boolean isTransient;
 
+  /** Whether a run has taken too long for an event loop, so that later ones get a thread. */
+  volatile boolean hasBeenSlow;
+
   /** The script's LRU stamp; higher means more recently used. Approximate under concurrent use. */
   long lastUse;
 

@@ -198,13 +198,19 @@ final class ScriptAnalysis {
   }
 
   private static long iterations(AbstractValue start, AbstractValue limit, AbstractValue step) {
-    double by = bound(step);
+    double by = step instanceof Literal ? bound(step) : Double.NaN; // a length may be 0
     double from = bound(start);
     double to = bound(limit);
     if (!(Math.abs(by) >= 1 && Math.abs(from) <= BOUND_MAX && Math.abs(to) <= BOUND_MAX)) {
       return Long.MAX_VALUE;
     }
-    return (long) (Math.abs(to - from) / Math.abs(by)) + 1;
+    // A length may be anything from 0 to its assumed size, so two of them do not cancel out.
+    boolean areExact = start instanceof Literal && limit instanceof Literal;
+    double span =
+        areExact
+            ? Math.abs(to - from)
+            : Math.max(Math.abs(to - from), Math.max(Math.abs(from), Math.abs(to)));
+    return (long) (span / Math.abs(by)) + 1;
   }
 
   /**

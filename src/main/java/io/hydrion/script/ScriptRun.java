@@ -3,6 +3,7 @@ package io.hydrion.script;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.session.ClusterState;
 import io.hydrion.execution.session.Session;
+import io.hydrion.protocol.Errors;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -11,8 +12,6 @@ import org.jspecify.annotations.Nullable;
  * and whether it has performed a write.
  */
 final class ScriptRun {
-  /** A bounded script is watched like any other once it has run for this long. */
-  private static final long UNWATCHED_NANOS_MAX = 1_000_000;
 
   /** The name used in messages: a script's SHA-1 or a function's name. */
   final String name;
@@ -46,26 +45,29 @@ final class ScriptRun {
   final int onlySlot;
 
   /** Whether a write command has been called; killing the run would then leave it half done. */
-  volatile boolean hasWritten;
+  private volatile boolean hasWritten;
+
+  /** Whether the run may be given up and repeated on another thread, since nobody could tell. */
+  private boolean isRepeatable;
+
+  /** Whether the run has been given up, to be repeated on another thread. */
+  private boolean isAbandoned;
 
   /** The error that ends the script; null unless it has been killed. */
   private volatile @Nullable String killError;
 
-  /** The host that runs the script, once it has been created. */
-  private volatile @Nullable LuaHost host;
-
-  private final RunningScripts running;
-  private boolean isWatched;
+  /** The host that runs the script. */
+  final LuaHost host;
 
   ScriptRun(
-      RunningScripts running,
+      LuaHost host,
       String name,
       boolean isFunction,
       Request caller,
       @Nullable Set<ScriptFlag> flags,
       boolean isReadOnlyCall,
       boolean isMemoryLeft) {
-    this.running = running;
+    this.host = host;
     this.name = name;
     this.isFunction = isFunction;
     this.caller = caller;
@@ -90,54 +92,66 @@ final class ScriptRun {
     return slot[0];
   }
 
+  boolean hasWritten() {
+    return hasWritten;
+  }
+
   /**
-   * Runs the script's program, during which it can be killed and can make the server BUSY. Most
-   * bounded scripts end before that matters, so they are watched only if they turn out to be slow.
+   * Records that the script is about to call a command with effects. This and {@link #tryKill}
+   * exclude each other.
+   *
+   * @return false if the script has been killed, and must not call the command
    */
-  void run(boolean isBounded, Runnable program) {
-    if (!isBounded) {
-      watch();
+  boolean beginEffect(boolean isWrite) {
+    if (hasWritten) {
+      return true;
     }
-    try {
-      program.run();
-    } finally {
-      if (isWatched) {
-        running.end(this);
+    synchronized (this) {
+      if (killError != null) {
+        return false;
       }
+      isRepeatable = false;
+      hasWritten = isWrite;
+      return true;
     }
   }
 
-  /** Called between the script's commands, with a recent reading of the nanosecond clock. */
-  void watchIfSlow(long nowNanos) {
-    if (!isWatched && nowNanos - beganNanos > UNWATCHED_NANOS_MAX) {
-      watch();
+  /** The error that ends the script, or null unless it has been killed. */
+  @Nullable String killError() {
+    return killError;
+  }
+
+  /** Kills the script unless it has written, and returns whether it has been killed. */
+  synchronized boolean tryKill(String error) {
+    if (!hasWritten) {
+      kill(error);
     }
-  }
-
-  private void watch() {
-    isWatched = true;
-    running.begin(this);
-  }
-
-  /** Sets the host that runs the script. The script may already have been killed. */
-  void setHost(LuaHost value) {
-    host = value;
-    String error = killError;
-    if (error != null) {
-      value.kill(this, error);
-    }
-  }
-
-  boolean isKilled() {
-    return killError != null;
+    return !hasWritten;
   }
 
   /** Kills the script after its current step, with an error reply that includes its code. */
-  void kill(String error) {
+  synchronized void kill(String error) {
+    isRepeatable = false;
+    isAbandoned = false;
     killError = error;
-    LuaHost current = host;
-    if (current != null) {
-      current.kill(this, error);
+    host.interrupt();
+  }
+
+  /** Allows {@link #tryAbandon} until the script's first effect. Call this before it runs. */
+  void setRepeatable() {
+    isRepeatable = true;
+  }
+
+  /** Ends the run so that it can be repeated on another thread, and returns whether it could. */
+  synchronized boolean tryAbandon() {
+    if (isRepeatable) {
+      kill(Errors.INTERRUPTED);
+      isAbandoned = true;
     }
+    return isAbandoned;
+  }
+
+  synchronized boolean isAbandoned() {
+    return isAbandoned;
   }
 }

@@ -4,9 +4,10 @@ import io.hydrion.protocol.spec.CommandTable;
 import io.hydrion.script.lua.parser.Chunk;
 
 /**
- * Properties that a script's source guarantees for every run. False means not proven.
+ * What a script's source says about every run. False means not proven.
  *
- * <p>The guarantees assume that no script can change the Redis globals.
+ * <p>The analysis assumes that no script can change the Redis globals. {@code isBounded} is an
+ * estimate, which only chooses the thread.
  *
  * @param keepsToKeys whether the commands that the script runs touch only keys in KEYS, in any
  *     database

@@ -3,6 +3,7 @@ package io.hydrion.script;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.Worker;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.metrics.Monitors;
 import io.hydrion.execution.state.ServerFlags;
@@ -29,7 +30,8 @@ public final class Scripts {
    * it touches no others, it also holds the exclusive permit to lock additional shards
    * (ShardLocks). Such scripts run one at a time, but concurrently with all other commands. A
    * potentially slow script runs on its own thread (CommandFlags.LONG). Both are flags of the call,
-   * derived from the script's source.
+   * derived from the script's source. The analysis only guesses the time: every script is watched, and
+   * one that turns out to be slow before its first effect starts over on a thread of its own.
    *
    * Each thread that runs a script takes an idle Lua state or creates one.
    */
@@ -52,7 +54,7 @@ public final class Scripts {
     this.executor = executor;
     this.eviction = eviction;
     cache = new ScriptCache(context.commands(), context.budget()::limit);
-    running = new RunningScripts(context);
+    running = new RunningScripts(context, executor);
     functions = new Functions(this, context.timers(), context.commands());
     context.budget().register(Part.SCRIPTS, () -> cache.codeBytes() + functions.codeBytes());
     context.budget().register(Part.LUA, functions::keptBytes);
@@ -69,7 +71,7 @@ public final class Scripts {
 
   /** Creates a Lua state that is bound to the server. */
   LuaHost newHost() {
-    return new LuaHost(context, executor, random, memory);
+    return new LuaHost(context, executor, random, memory, running);
   }
 
   // ---- EVAL
@@ -103,7 +105,8 @@ public final class Scripts {
 
   /** Whether a call of a script may take too long for an event loop. */
   private static boolean isLong(Script script, Arguments call) {
-    return !script.traits.isBounded()
+    return script.hasBeenSlow
+        || !script.traits.isBounded()
         || (script.traits.loopsOverArguments()
             && call.argc() - LuaHost.HEAD > FunctionCost.ARGUMENTS_MAX);
   }
@@ -151,16 +154,18 @@ public final class Scripts {
     }
     int keys = keys(request, Errors.NOT_INTEGER);
     checkRunnable(request, script.flags, isReadOnly);
-    ScriptRun run = newRun(script.sha, false, request, script.flags, isReadOnly);
-    run.run(!isLong(script, request), () -> eval(run, script, keys, out));
-  }
-
-  private void eval(ScriptRun run, Script script, int keys, RespWriter out) {
     IdleHosts hosts = idle;
     LuaHost free = hosts.take();
     LuaHost host = free == null ? newScriptHost() : free;
     try {
+      ScriptRun run = newRun(host, script.sha, false, request, script.flags, isReadOnly);
+      if (request.suspension().mayOffload()) {
+        run.setRepeatable();
+      }
       host.eval(run, script, keys, out);
+      if (request.suspension().waits()) {
+        script.hasBeenSlow = true;
+      }
     } finally {
       hosts.release(host);
     }
@@ -207,19 +212,17 @@ public final class Scripts {
     if (flags != null && flags.contains(ScriptFlag.NO_CLUSTER) && context.settings().isSharded()) {
       throw new CommandError("ERR Can not run script on cluster, 'no-cluster' flag is set.");
     }
-    if (flags == null
-        && !request.isReplaying()
-        && (context.flags().restrictions() & ServerFlags.STALE) != 0) {
-      throw new CommandError(Errors.STALE);
-    }
-    if (flags == null || flags.contains(ScriptFlag.NO_WRITES) || request.isReplaying()) {
+    if (request.isReplaying()) {
       return;
     }
-    String error = context.flags().writeError();
-    if (error == null && isReadOnly) {
+    // As in Redis, a script without flags does not run on stale data, although EVAL itself may.
+    int needs = flags == null ? CommandFlags.READONLY : flags(0, flags);
+    String error = context.flags().refusal(needs, ServerFlags.BUSY | ServerFlags.LOADING);
+    boolean writes = (needs & CommandFlags.WRITE) != 0;
+    if (error == null && writes && isReadOnly) {
       error = "ERR Can not execute a script with write flag using *_ro command.";
     } else if (error == null
-        && !flags.contains(ScriptFlag.ALLOW_OOM)
+        && (needs & CommandFlags.DENYOOM) != 0
         && !eviction.admitsWrites(request.db().index())) {
       error = Errors.OUT_OF_MEMORY;
     }
@@ -229,13 +232,14 @@ public final class Scripts {
   }
 
   ScriptRun newRun(
+      LuaHost host,
       String name,
       boolean isFunction,
       Request request,
       @Nullable Set<ScriptFlag> flags,
       boolean isReadOnly) {
     return new ScriptRun(
-        running,
+        host,
         name,
         isFunction,
         request,
@@ -267,13 +271,14 @@ public final class Scripts {
     idle = new IdleHosts();
   }
 
-  /**
-   * Kills the longest-running script.
-   *
-   * @return the error reply, or null if the script will stop soon
-   */
-  public @Nullable String kill() {
-    return running.kill(false);
+  /** Answers SCRIPT KILL, which kills the longest-running script. */
+  public void kill(Request request, RespWriter out) {
+    running.kill(request, out, false);
+  }
+
+  /** Whether a script has occupied a worker's thread for long. Any thread may call it. */
+  public boolean occupies(Worker worker) {
+    return running.occupies(worker);
   }
 
   /** The error for commands that are refused because of a slow script; null when none is slow. */

@@ -13,6 +13,7 @@ import io.hydrion.replication.Replication;
 import io.hydrion.security.tls.Tls;
 import io.hydrion.util.Scheduler;
 import io.hydrion.util.time.Clock;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -21,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param unavailable the error reply that says why clients cannot be served now; null if they can
  * @param group null outside a replication group, and while the server starts
+ * @param isOccupied whether a script has been running on a worker's thread for long
  */
 public record Backend(
     ServerContext context,
@@ -34,6 +36,7 @@ public record Backend(
     Scheduler timers,
     Supplier<@Nullable String> unavailable,
     Supplier<@Nullable ReplicationGroup> group,
+    Predicate<Worker> isOccupied,
     long startMillis) {
   public ClientControls controls() {
     return context;

@@ -3,7 +3,9 @@ package io.hydrion.server;
 import io.hydrion.durability.AppendLogService;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.session.ClientOutput;
+import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.PendingReplies;
+import io.hydrion.execution.session.ReplyBarrier;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.memory.BufferPool;
@@ -84,9 +86,9 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   private final Deque<Call> calls = new ArrayDeque<>();
   private final List<OwnedBytes> served = new ArrayList<>();
   private boolean isDisconnected;
-  private long servedPosition;
-  private @Nullable PendingReplies servedUnconfirmed;
-  private boolean isHalted;
+  private ReplyBarrier servedBarrier = ReplyBarrier.NONE;
+
+  private boolean isSuspended;
   private volatile int repliesMax;
 
   /** The size of the current call's replies so far. Tracked only if reply size is limited. */
@@ -105,10 +107,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     byte[] replies = Bytes.EMPTY;
     int repliesLength;
     int at;
-    long position;
-
-    /** Which of the replies wait for replicas; null: none. */
-    @Nullable PendingReplies pendingReplies;
+    ReplyBarrier barrier = ReplyBarrier.NONE;
 
     /** Whether this call may have changed keys before it was last suspended. */
     boolean hasChanged;
@@ -215,14 +214,14 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   /** Runs calls until one has to wait or none are left. */
   private void run() {
-    for (Call call; !isHalted && (call = calls.peek()) != null; ) {
+    for (Call call; !isSuspended && (call = calls.peek()) != null; ) {
       if (session.isClosing()) {
         calls.remove();
         fail(call);
       } else if (run(call)) {
         calls.remove();
         completeWhenSafe(call);
-      } else if (!isHalted) {
+      } else if (!isSuspended) {
         executor.execute(this::run); // requeue, so that the executor's other clients run first
         return;
       }
@@ -242,14 +241,14 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     byte[] request = call.request;
     call.at = backend.dispatcher().process(session, worker, request, call.at, call.length);
     call.hasChanged |= worker.stats().dirty != changes;
-    call.position = Math.max(call.position, worker.appender().takePosition());
-    append(call, out.bytes(), out.length(), worker.takePendingReplies());
+
+    append(call, out.bytes(), out.length(), worker.takeBarrier());
     out.clear();
     out.setSink(null);
-    isHalted = session.halt() != Session.Halt.NONE && !session.isClosing();
+    isSuspended = session.isSuspended() && !session.isClosing();
     boolean isTimeSliceOver =
         worker.isTimeSliceOver() && call.at < call.length && !session.isClosing();
-    return !isHalted && !isTimeSliceOver;
+    return !isSuspended && !isTimeSliceOver;
   }
 
   private final class Sink implements ReplySink {
@@ -263,7 +262,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
     @Override
     public void take(byte[] bytes, int length) {
-      append(call, bytes, length, worker.takePendingReplies());
+      append(call, bytes, length, worker.takeBarrier());
     }
 
     @Override
@@ -272,7 +271,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
         return false;
       }
       take(bytes, length);
-      append(call, value, 0, value.remaining(), null);
+      append(call, value, 0, value.remaining(), ReplyBarrier.NONE);
       return true;
     }
 
@@ -358,19 +357,13 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   }
 
   /** Adds replies to a call. */
-  private void append(Call call, byte[] bytes, int length, @Nullable PendingReplies pending) {
-    append(call, ByteBuffer.wrap(bytes), 0, length, pending);
+  private void append(Call call, byte[] bytes, int length, ReplyBarrier barrier) {
+    append(call, ByteBuffer.wrap(bytes), 0, length, barrier);
   }
 
-  private void append(
-      Call call, ByteBuffer bytes, int offset, int length, @Nullable PendingReplies pending) {
+  private void append(Call call, ByteBuffer bytes, int offset, int length, ReplyBarrier barrier) {
     long needed = (long) call.repliesLength + length;
-    if (pending != null) {
-      if (call.pendingReplies == null) {
-        call.pendingReplies = new PendingReplies();
-      }
-      call.pendingReplies.add(pending, call.repliesLength);
-    }
+    call.barrier = call.barrier.followedBy(barrier, call.repliesLength);
     long most = ARRAY_MAX;
     if (repliesMax != 0) {
       most = Math.min(most, call.removes ? 2L * repliesMax : repliesMax);
@@ -420,7 +413,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     }
     session.activity().outputBytes += call.repliesLength;
     OwnedBytes replies = new OwnedBytes(call.replies, call.repliesLength, true);
-    PendingReplies pending = call.pendingReplies;
+    PendingReplies pending = call.barrier.replicas();
     if (session.isCutOff() || (session.isClosing() && isTruncated(replies))) {
       fail(call);
     } else if (pending == null) {
@@ -451,8 +444,9 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   }
 
   private void completeWhenLogged(Call call, OwnedBytes replies) {
-    if (call.position == 0
-        || durability.whenAcknowledged(call.position, new Acknowledgement(call, replies))) {
+    long position = call.barrier.logPosition();
+    if (position == 0
+        || durability.whenAcknowledged(position, new Acknowledgement(call, replies))) {
       call.result.complete(replies);
     }
   }
@@ -477,16 +471,15 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   // ---- ClientOutput methods, called by other threads
 
   @Override
-  public void reply(OwnedBytes bytes, long position, @Nullable PendingReplies pending) {
+  public void reply(OwnedBytes bytes, ReplyBarrier barrier) {
     synchronized (this) {
       if (isDisconnected) {
         return;
       }
       int before = servedBytes;
-      servedUnconfirmed = PendingReplies.join(servedUnconfirmed, pending, before);
+      servedBarrier = servedBarrier.followedBy(barrier, before);
       served.add(bytes);
       servedBytes = Math.addExact(before, bytes.length());
-      servedPosition = Math.max(servedPosition, position);
     }
   }
 
@@ -495,10 +488,10 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     executor.execute(
         () -> {
           Call call = calls.peek();
-          if (isHalted && call != null) {
+          if (isSuspended && call != null) {
             takeServed(call);
-            isHalted = false;
-            if (session.resume() && call.at < call.length) {
+            isSuspended = false;
+            if (session.resume(backend.context().clock().millis()) && call.at < call.length) {
               run();
               return;
             }
@@ -523,29 +516,32 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       // did.
       call.hasChanged = true;
       for (OwnedBytes part : served) {
-        append(call, part.array(), part.length(), servedUnconfirmed);
-        // Attach the wait for replica acknowledgements only to the first chunk of the reply,
-        // because that one wait covers all chunks.
-        servedUnconfirmed = null;
+        append(call, part.array(), part.length(), servedBarrier);
+        servedBarrier = ReplyBarrier.NONE; // the barrier of the first part covers all of them
         part.release();
       }
-      call.position = Math.max(call.position, servedPosition);
+
       served.clear();
-      servedPosition = 0;
     }
   }
 
   /**
-   * Cancels the call that is blocked or postponed; it completes without a reply.
+   * Cancels the command that is blocked or paused; it gets no reply. Call this on the executor.
    *
-   * @return false when there is no such call, or its wait has just ended
+   * @return false when there is no such command, or its wait has just ended
    */
   public boolean cancelWait() {
-    boolean hasWaited = backend.clients().cancelWait(session);
-    if (hasWaited) {
-      resume();
+    ClientWait wait = session.currentWait();
+    Call call = calls.peek();
+    if (wait == null || call == null) {
+      return false;
+    } else if (wait.repeatsCommand() && wait.reason() == ClientWait.Reason.PAUSE) {
+      call.at = call.length;
+    } else if (!backend.clients().cancelWait(session)) {
+      return false;
     }
-    return hasWaited;
+    wait.resume();
+    return true;
   }
 
   @Override
@@ -588,7 +584,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
         () -> {
           backend.clients().disconnected(session);
           dropServed();
-          isHalted = false;
+          isSuspended = false;
           run();
         });
   }

@@ -6,12 +6,13 @@ import io.hydrion.util.Uninterruptibles;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Waits for shard locks on behalf of one command or task, without holding any lock. Until it is
- * closed, the waiter has a reservation on the locks that it has missed, so that new slow commands
+ * closed, the waiter has a reservation on the locks that it has missed, so that younger commands
  * {@linkplain ShardLocks#yieldToWaiters let it go first}. Thread-safe.
  */
 public final class LockWaiter implements AutoCloseable {
@@ -20,7 +21,9 @@ public final class LockWaiter implements AutoCloseable {
    * single miss may only mean that the holder was descheduled, which is no reason to hold up
    * others.
    */
-  private static final int STARVING_MISSES = 3;
+  private static final int KEEPING_MISSES = 3;
+
+  private static final AtomicLong TICKETS = new AtomicLong();
 
   @GuardedBy("this")
   private final List<ShardLock> reserved = new ArrayList<>(1);
@@ -29,10 +32,19 @@ public final class LockWaiter implements AutoCloseable {
   private int misses;
 
   @GuardedBy("this")
-  private @Nullable ShardLock awaited;
+  private @Nullable ShardBusyException awaited;
 
   @GuardedBy("this")
-  private @Nullable Runnable callback;
+  private @Nullable ShardLock starvingFor;
+
+  /**
+   * The waiter's place in the order of arrival, or {@link Long#MAX_VALUE} before its first wait.
+   */
+  private volatile long ticket = Long.MAX_VALUE;
+
+  long ticket() {
+    return ticket;
+  }
 
   /**
    * Calls {@code retry} once, when another attempt to lock is worthwhile. The call may come at once
@@ -40,20 +52,27 @@ public final class LockWaiter implements AutoCloseable {
    */
   public synchronized void whenFree(ShardBusyException miss, Runnable retry) {
     cancelCallback();
-    awaited = miss.lock;
-    callback = retry;
+    awaited = miss;
+    if (ticket == Long.MAX_VALUE) {
+      ticket = TICKETS.incrementAndGet();
+    }
     if (miss.hasYielded) {
-      miss.lock.whenUnreserved(retry);
+      if (!miss.lock.reserved.awaitTurn(ticket, retry)) {
+        retry.run();
+      }
       return;
     }
-    if (!reserved.contains(miss.lock)) {
-      if (++misses <= STARVING_MISSES) {
+    boolean isRepeated = reserved.contains(miss.lock);
+    // Quick commands need not leave a lock idle while this waiter waits for another one.
+    setStarving(isRepeated ? miss.lock : null);
+    if (!isRepeated) {
+      if (++misses <= KEEPING_MISSES) {
         cancelReservations();
       }
       reserved.add(miss.lock);
-      miss.lock.reserve();
+      miss.lock.reserved.add(ticket);
     }
-    miss.lock.whenReleased(retry);
+    miss.lock.whenReleased(ticket, retry);
   }
 
   /**
@@ -96,22 +115,36 @@ public final class LockWaiter implements AutoCloseable {
   @Override
   public synchronized void close() {
     cancelCallback();
+    setStarving(null);
     cancelReservations();
     misses = 0;
+    ticket = Long.MAX_VALUE;
+  }
+
+  @GuardedBy("this")
+  private void setStarving(@Nullable ShardLock lock) {
+    if (lock != null) {
+      lock.starving.incrementAndGet();
+    }
+    if (starvingFor != null) {
+      starvingFor.starving.decrementAndGet();
+    }
+    starvingFor = lock;
   }
 
   @GuardedBy("this")
   private void cancelCallback() {
-    if (awaited != null && callback != null) {
-      awaited.cancel(callback);
+    if (awaited != null && awaited.hasYielded) {
+      awaited.lock.reserved.cancel(ticket);
+    } else if (awaited != null) {
+      awaited.lock.cancel(ticket);
     }
     awaited = null;
-    callback = null;
   }
 
   @GuardedBy("this")
   private void cancelReservations() {
-    reserved.forEach(ShardLock::unreserve);
+    reserved.forEach(lock -> lock.reserved.remove(ticket).forEach(Runnable::run));
     reserved.clear();
   }
 }

@@ -5,9 +5,10 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.util.AdaptiveSpin;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
-import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Set;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.AbstractQueuedSynchronizer;
 import java.util.function.BooleanSupplier;
 
@@ -48,16 +49,17 @@ public final class ShardLock extends AbstractQueuedSynchronizer {
   private final long[] words = new long[VERSION + 8];
   private final AdaptiveSpin spin = new AdaptiveSpin();
 
-  /** The callbacks of the waiters that have missed this lock. */
+  /** The callbacks of the waiters that have missed this lock, by ticket. */
   @GuardedBy("this")
-  private final Set<Runnable> awaitingRelease = new LinkedHashSet<>();
+  private final NavigableMap<Long, Runnable> awaitingRelease = new TreeMap<>();
 
-  /** The callbacks of the waiters that let those with a reservation go first. */
-  @GuardedBy("this")
-  private final Set<Runnable> awaitingTurn = new LinkedHashSet<>();
+  /** The waiters that have missed this lock. */
+  final Reservations reserved = new Reservations();
+
+  /** How many of those have missed it repeatedly. */
+  final AtomicInteger starving = new AtomicInteger();
 
   private volatile boolean hasCallbacks;
-  private volatile int reservations;
 
   /** The version of the latest hold that has outlasted a whole short wait. */
   private volatile long longHold = -1;
@@ -153,6 +155,11 @@ public final class ShardLock extends AbstractQueuedSynchronizer {
     return true;
   }
 
+  /** Whether another thread holds the lock, and has already outlasted a short wait. */
+  boolean isHeldForLong() {
+    return version() == longHold && !isHeld();
+  }
+
   /** Releases the lock; must be called as often as it was acquired. */
   public void unlock() {
     unlock(1);
@@ -167,9 +174,9 @@ public final class ShardLock extends AbstractQueuedSynchronizer {
   // ---- waiters without a thread; see LockWaiter
 
   /** Runs a callback when the lock is next released, or at once if it is free. */
-  void whenReleased(Runnable callback) {
+  void whenReleased(long ticket, Runnable callback) {
     synchronized (this) {
-      awaitingRelease.add(callback);
+      awaitingRelease.put(ticket, callback);
       hasCallbacks = true;
     }
     // The holder frees the lock and then reads hasCallbacks, so one of the two threads sees the
@@ -179,66 +186,24 @@ public final class ShardLock extends AbstractQueuedSynchronizer {
     }
   }
 
-  /** Runs a callback when the lock has no reservation, which may be at once. */
-  void whenUnreserved(Runnable callback) {
-    synchronized (this) {
-      awaitingTurn.add(callback);
-    }
-    if (reservations == 0) {
-      takeAwaitingTurn().forEach(Runnable::run);
-    }
-  }
-
-  synchronized void cancel(Runnable callback) {
-    awaitingRelease.remove(callback);
-    awaitingTurn.remove(callback);
+  synchronized void cancel(long ticket) {
+    awaitingRelease.remove(ticket);
   }
 
   /** Runs all callbacks, although the lock may still be held. */
   void wakeWaiters() {
     takeAwaitingRelease().forEach(Runnable::run);
-    takeAwaitingTurn().forEach(Runnable::run);
+    reserved.takeUpTo(Long.MAX_VALUE).forEach(Runnable::run);
   }
 
   private synchronized List<Runnable> takeAwaitingRelease() {
     hasCallbacks = false;
-    return drain(awaitingRelease);
-  }
-
-  private synchronized List<Runnable> takeAwaitingTurn() {
-    return drain(awaitingTurn);
-  }
-
-  private static List<Runnable> drain(Set<Runnable> callbacks) {
-    List<Runnable> all = List.copyOf(callbacks);
-    callbacks.clear();
+    List<Runnable> all = List.copyOf(awaitingRelease.values());
+    awaitingRelease.clear();
     return all;
   }
 
-  boolean isReserved() {
-    return reservations > 0;
-  }
-
-  synchronized void reserve() {
-    reservations++;
-  }
-
-  void unreserve() {
-    synchronized (this) {
-      reservations--;
-    }
-    if (reservations == 0) {
-      takeAwaitingTurn().forEach(Runnable::run);
-    }
-  }
-
   // ---- the lock's state
-
-  /** Makes the calling thread the owner of this held lock. See {@link ShardLocks#takeOver}. */
-  void takeOver() {
-    assert owner() != 0;
-    WORDS.setOpaque(words, OWNER, caller() | owner() & HOLDS);
-  }
 
   /** Whether the calling thread holds the lock. */
   public boolean isHeld() {

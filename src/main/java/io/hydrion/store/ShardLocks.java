@@ -3,6 +3,7 @@ package io.hydrion.store;
 import com.google.errorprone.annotations.CheckReturnValue;
 import io.hydrion.util.NonBlockingThreads;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /** Locks sets of shards (one bit each) without deadlocks. Thread-safe. */
 public final class ShardLocks {
@@ -23,8 +24,11 @@ public final class ShardLocks {
    * No thread waits long while it holds some of its locks. After a short wait it releases them, and
    * gets a ShardBusyException. A LockWaiter then reports when to start over: an event loop serves
    * its other clients until then, and a thread of one client or task blocks. The locks are unfair,
-   * so a series of slow commands could starve a waiter. Each waiter therefore reserves the locks
-   * that it has missed, and a new command that may be slow waits until they have no reservation.
+   * so each waiter draws a ticket and reserves the locks that it has missed. A command then
+   * waits for all older reservations, and only for those. It reserves nothing while it merely yields,
+   * so a queue dissolves at once instead of becoming a convoy. A new, quick command that need not wait
+   * anyway passes the reservations, because their owners may themselves be waiting for a thread; but a
+   * waiter that has been passed at its turn is starving, and is not passed again.
    *
    * Adjacent shards form a stripe and share its lock, so shard order is also lock order. Stripes
    * change only while one thread holds all locks, so a thread that holds a shard sees no change. A
@@ -158,35 +162,36 @@ public final class ShardLocks {
     }
   }
 
-  /**
-   * Makes the caller the holder of locks that another thread lends or returns to it. The two
-   * threads must synchronize the handover themselves; for all others the shards stay locked. A lock
-   * is lent with its whole stripe.
-   */
-  public void takeOver(long set) {
-    for (long rest = set; rest != 0; rest &= rest - 1) {
-      shards[Long.numberOfTrailingZeros(rest)].lock.takeOver();
-    }
-  }
-
   // ---- fairness
 
   /**
-   * Lets those go first who are already waiting for one of these shards. Call this before locking
-   * for a new command that may be slow.
+   * Lets those go first who have waited longer for one of these shards. Call this before locking
+   * for a command.
    *
    * @param needsPermit whether the command also needs the permit for undeclared keys
+   * @param isQuick whether the command usually takes constant time, and so may pass a waiter once
+   * @param waiter the command's waiter, or null if it has not waited yet
    * @throws ShardBusyException if there is such a waiter
    */
-  public void yieldToWaiters(long set, boolean needsPermit) {
-    if (needsPermit && undeclaredPermit.isReserved()) {
-      throw new ShardBusyException(undeclaredPermit, true);
+  public void yieldToWaiters(
+      long set, boolean needsPermit, boolean isQuick, @Nullable LockWaiter waiter) {
+    long ticket = waiter == null ? Long.MAX_VALUE : waiter.ticket();
+    if (needsPermit) {
+      yieldToWaiters(undeclaredPermit, isQuick, ticket);
     }
     for (long rest = set; rest != 0; rest &= rest - 1) {
-      ShardLock lock = shards[Long.numberOfTrailingZeros(rest)].lock;
-      if (lock.isReserved()) {
-        throw new ShardBusyException(lock, true);
-      }
+      yieldToWaiters(shards[Long.numberOfTrailingZeros(rest)].lock, isQuick, ticket);
+    }
+  }
+
+  private static void yieldToWaiters(ShardLock lock, boolean isQuick, long ticket) {
+    if (!lock.reserved.precede(ticket)) {
+      return;
+    } else if (!isQuick
+        || ticket != Long.MAX_VALUE
+        || lock.starving.get() > 0
+        || lock.isHeldForLong()) {
+      throw new ShardBusyException(lock, true);
     }
   }
 

@@ -82,7 +82,7 @@ class ClusterProxyFailoverTest extends TwoNodes {
     return TestServers.backend(first).context().sessions().all().stream()
         .anyMatch(
             session ->
-                session.halt() == Session.Halt.POSTPONED
+                session.isPostponed()
                     || (session.cluster().forwarding() instanceof Forwarder forwarder
                         && !forwarder.keepsOrder(authority.topology())));
   }
@@ -202,7 +202,7 @@ class ClusterProxyFailoverTest extends TwoNodes {
     long held = session.cluster().heldBytes();
     assertThat(held).isGreaterThan(50_000);
     send("SET a 1");
-    until(() -> session.halt() == Session.Halt.POSTPONED);
+    until(() -> session.isPostponed());
     assertThat(session.cluster().heldBytes()).isEqualTo(held);
   }
 

@@ -22,7 +22,7 @@ class FileLimitTest {
 
   @Test
   void lowLimit_lowersMaxclients_forGood() {
-    FileLimit.apply(settings, 1024);
+    FileLimit.apply(settings, 1024, Long.MAX_VALUE);
 
     assertThat(settings.get(MAXCLIENTS)).isEqualTo(628);
     assertThat(settings.set("maxclients", "629")).contains("try with 628");
@@ -31,15 +31,15 @@ class FileLimitTest {
 
   @Test
   void highOrUnknownLimit_changesNothing() {
-    FileLimit.apply(settings, Long.MAX_VALUE);
-    FileLimit.apply(settings, 20_000);
+    FileLimit.apply(settings, Long.MAX_VALUE, Long.MAX_VALUE);
+    FileLimit.apply(settings, 20_000, Long.MAX_VALUE);
 
     assertThat(settings.get(MAXCLIENTS)).isEqualTo(10_000);
   }
 
   @Test
   void limitWithoutAPlaceForClients_stopsTheStart() {
-    assertThatThrownBy(() -> FileLimit.apply(settings, 200))
+    assertThatThrownBy(() -> FileLimit.apply(settings, 200, Long.MAX_VALUE))
         .hasMessageContaining("'ulimit -n' of 200");
   }
 
@@ -88,5 +88,12 @@ class FileLimitTest {
         System.in.readAllBytes();
       }
     }
+  }
+
+  @Test
+  void smallHeap_lowersMaxclients() {
+    FileLimit.apply(settings, Long.MAX_VALUE, 64 << 20);
+    assertThat(settings.get(MAXCLIENTS)).isEqualTo(3971);
+    assertThat(settings.set("maxclients", "4000")).contains("try with 3971");
   }
 }

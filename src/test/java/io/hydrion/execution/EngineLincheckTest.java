@@ -449,7 +449,19 @@ class EngineLincheckTest {
 
     @Operation
     public boolean postpone(int client) {
-      return pause.postpones(clients[client].session, GET.flags());
+      Session session = clients[client].session;
+      while (true) {
+        long round = pause.round();
+        if (!pause.holdsBack(GET.flags())) {
+          return false;
+        }
+        synchronized (pause) {
+          if (round == pause.round()) {
+            pause.postpone(session, round, session.output()::resume);
+            return true;
+          }
+        }
+      }
     }
 
     @Operation

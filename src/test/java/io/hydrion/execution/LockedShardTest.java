@@ -496,7 +496,8 @@ class LockedShardTest {
 
   private boolean isReserved(String key) {
     int shard = context().keyspace().shardIndexOfSlot(Slots.of(Bytes.of(key), 0, key.length()));
-    return catchThrowable(() -> context().keyspace().locks().yieldToWaiters(1L << shard, false))
+    return catchThrowable(
+            () -> context().keyspace().locks().yieldToWaiters(1L << shard, false, false, null))
         != null;
   }
 

@@ -122,7 +122,7 @@ class StripesTest {
             .until(
                 () ->
                     TestServers.engine(server).context().sessions().all().stream()
-                        .anyMatch(session -> session.waiting().isDeferred()));
+                        .anyMatch(session -> session.isDeferred()));
         assertThat(keyspace().stripeCount()).isEqualTo(32);
       } finally {
         held.unlock();

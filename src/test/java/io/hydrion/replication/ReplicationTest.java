@@ -814,7 +814,7 @@ public class ReplicationTest {
   @ParameterizedTest
   @ValueSource(strings = {"aof", "wal"})
   @Integration
-  void replicaThatIsBehind_logsAndPassesOnWhatItAppliesInParallel(String format) throws Exception {
+  void replicaThatIsBehind_logsAndPassesOnWhatItApplies(String format) throws Exception {
     int primaryPort = start(OWN);
     int middlePort = start(OWN, "io-threads", "3", "appendonly", "yes", "log-format", format);
     try (RawSocket primary = new RawSocket(primaryPort);

@@ -34,7 +34,8 @@ class LockWaiterTest {
   }
 
   private ShardBusyException giveWay(long set) {
-    return catchThrowableOfType(ShardBusyException.class, () -> locks.yieldToWaiters(set, false));
+    return catchThrowableOfType(
+        ShardBusyException.class, () -> locks.yieldToWaiters(set, false, false, null));
   }
 
   @Test
@@ -70,6 +71,43 @@ class LockWaiterTest {
     waiter.close();
     assertThat(calls).containsExactly("waiter", "newcomer");
     assertThat(giveWay(1)).isNull();
+  }
+
+  @Test
+  void waiter_yieldsOnlyToOlderOnes() {
+    onHolder(() -> locks.lock(1));
+    LockWaiter second = new LockWaiter();
+    LockWaiter third = new LockWaiter();
+    waiter.whenFree(miss(1), () -> calls.add("first"));
+    second.whenFree(giveWay(1), () -> calls.add("second"));
+    third.whenFree(miss(1), () -> calls.add("third"));
+
+    waiter.close();
+
+    assertThat(calls).containsExactly("second");
+    locks.yieldToWaiters(1, false, false, second);
+    assertThat(giveWay(1)).as("a newcomer yields to the third").isNotNull();
+  }
+
+  @Test
+  void quickCommand_passesAWaiterOnlyOnce() {
+    onHolder(() -> locks.lock(1));
+    waiter.whenFree(miss(1), () -> {});
+    onHolder(() -> locks.unlock(1));
+    locks.yieldToWaiters(1, false, true, null);
+    onHolder(() -> locks.lock(1));
+
+    waiter.whenFree(miss(1), () -> {});
+    onHolder(() -> locks.unlock(1));
+    new LockWaiter()
+        .whenFree(
+            catchThrowableOfType(
+                ShardBusyException.class, () -> locks.yieldToWaiters(1, false, true, null)),
+            () -> calls.add("quick"));
+    assertThat(calls).isEmpty();
+
+    waiter.close();
+    assertThat(calls).containsExactly("quick");
   }
 
   @Test

@@ -10,6 +10,7 @@ import io.hydrion.engine.EngineParts;
 import io.hydrion.engine.Modules;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.session.ClientOutput;
+import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.memory.NativeMemory;
@@ -137,7 +138,7 @@ public final class TestClient implements ClientOutput {
     int consumed = engine.backend().dispatcher().process(session, worker, bytes, 0, bytes.length);
     rest = Arrays.copyOfRange(bytes, consumed, bytes.length);
     List<@Nullable Object> replies = replies(out.toBytes());
-    if (session.waiting().awaitsLock()) {
+    if (session.awaits(ClientWait.Reason.LOCK)) {
       replies.addAll(awaitReplies()); // a command is only waiting for its shard
     }
     return replies;
@@ -177,7 +178,7 @@ public final class TestClient implements ClientOutput {
       byte[] bytes = next(10_000);
       assertThat(bytes).as("the client waits no longer").isNotNull();
       if (bytes == RESUME) {
-        session.resume();
+        session.resume(engine.context().clock().millis());
         replies.addAll(run(rest));
         return replies;
       }

@@ -79,6 +79,11 @@ public final class TestSocket implements Closeable {
     return replies;
   }
 
+  /** Half-closes the connection: nothing more is sent, but replies can still be read. */
+  public void endOutput() throws IOException {
+    socket.shutdownOutput();
+  }
+
   @Override
   public void close() throws IOException {
     socket.close();

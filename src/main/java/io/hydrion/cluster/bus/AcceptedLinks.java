@@ -1,5 +1,6 @@
 package io.hydrion.cluster.bus;
 
+import io.hydrion.util.ThreadConfinement;
 import io.hydrion.util.io.Addresses;
 import io.netty.channel.Channel;
 import java.util.Collections;
@@ -33,10 +34,12 @@ final class AcceptedLinks {
   private static final int LINK_BYTES = 4096;
 
   private final SequencedSet<Channel> handshakes = new LinkedHashSet<>();
+  private final ThreadConfinement confinement = new ThreadConfinement();
   private final Map<Channel, Long> held = new HashMap<>();
   private long total;
 
   void accepted(Channel channel) {
+    assert confinement.holds();
     handshakes.add(channel);
     channel.closeFuture().addListener(closed -> forget(channel));
     if (handshakes.size() > HANDSHAKES_MAX) {
@@ -45,6 +48,7 @@ final class AcceptedLinks {
   }
 
   void authenticated(Channel channel) {
+    assert confinement.holds();
     handshakes.remove(channel);
     hold(channel, 0);
   }
@@ -54,6 +58,7 @@ final class AcceptedLinks {
    * the limit.
    */
   void hold(Channel channel, long bufferBytes) {
+    assert confinement.holds();
     if (!channel.isOpen()) {
       return;
     }
@@ -70,6 +75,7 @@ final class AcceptedLinks {
   }
 
   private void forget(Channel channel) {
+    assert confinement.holds();
     handshakes.remove(channel);
     Long old = held.remove(channel);
     total -= old == null ? 0 : old;

@@ -8,7 +8,9 @@ import io.hydrion.execution.replay.ReplicationApplier;
 import io.hydrion.execution.session.NoOutput;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.SessionAddresses;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.persistence.log.AppendLog;
+import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.NamedStore;
 import java.io.IOException;
@@ -152,7 +154,11 @@ final class SlotImport {
   }
 
   private void receive(byte[] commands) throws IOException {
-    String error = server.context().flags().writeError();
+    String error =
+        server
+            .context()
+            .flags()
+            .refusal(CommandFlags.WRITE, ServerFlags.UNAVAILABLE | ServerFlags.LACKS_REPLICAS);
     if (error != null) {
       throw new IOException(error);
     } else if (!server.eviction().evictToLimit(worker)) {

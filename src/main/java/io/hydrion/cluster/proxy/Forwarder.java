@@ -5,6 +5,7 @@ import static io.hydrion.cluster.proxy.ForwardingTransport.NOT_SENT;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.execution.session.ClientMemory;
+import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.ClusterState;
 import io.hydrion.execution.session.Session;
 import io.hydrion.memory.Copies;
@@ -207,7 +208,7 @@ public final class Forwarder implements ClusterState.Forwarding {
   private long epoch;
   private int inFlight;
   private int attempts;
-  private boolean isPostponed;
+  private @Nullable ClientWait postponed;
 
   Forwarder(
       Session session,
@@ -288,14 +289,14 @@ public final class Forwarder implements ClusterState.Forwarding {
    * answered.
    */
   public void postpone() {
-    session.setHalt(Session.Halt.POSTPONED);
+    ClientWait begun = session.suspend(ClientWait.Reason.CLUSTER);
     synchronized (this) {
       if (!isIdle()) {
-        isPostponed = true;
+        postponed = begun;
         return;
       }
     }
-    session.output().resume();
+    begun.resume();
   }
 
   // ---- failovers
@@ -450,7 +451,7 @@ public final class Forwarder implements ClusterState.Forwarding {
     String error = errorOf(reply);
     boolean isHeld = FailoverWait.isOutage(error) && pending.brokenLinks < BROKEN_LINKS_MAX;
     boolean isFinal;
-    boolean resumes;
+    ClientWait resumed;
     synchronized (this) {
       isFinal = !isHeld && (!Proxy.isRedirection(error) || attempts >= ATTEMPTS_MAX);
       if (!isFinal) {
@@ -462,13 +463,13 @@ public final class Forwarder implements ClusterState.Forwarding {
         lastRun.merge(pending.node, pending.order, Math::max);
       }
       inFlight--;
-      resumes = endRound(isHeld);
+      resumed = endRound(isHeld);
     }
     if (isFinal) {
       finish(pending, reply);
     }
-    if (resumes) {
-      session.output().resume();
+    if (resumed != null) {
+      resumed.resume();
     }
   }
 
@@ -476,22 +477,22 @@ public final class Forwarder implements ClusterState.Forwarding {
    * Schedules the pending retries once no forwarded call is in flight.
    *
    * @param isHeld whether the last reply indicated an outage
-   * @return whether the client's postponed command may run now
+   * @return the wait of the client's postponed command if that may run now, or else null
    */
-  private synchronized boolean endRound(boolean isHeld) {
+  private synchronized @Nullable ClientWait endRound(boolean isHeld) {
     if (inFlight > 0) {
-      return false;
+      return null;
     } else if (!retries.isEmpty()) {
       long delay = isHeld ? FailoverWait.POLL_MILLIS : Math.min(attempts++, RETRY_MILLIS);
       timers.after(delay, () -> sendAgain(isHeld));
-      return false;
+      return null;
     }
     isRetrying = false;
     attempts = 0;
     wait = null;
-    boolean resumes = isPostponed;
-    isPostponed = false;
-    return resumes;
+    ClientWait resumed = postponed;
+    postponed = null;
+    return resumed;
   }
 
   private void finish(Pending pending, OwnedBytes reply) {
@@ -510,7 +511,7 @@ public final class Forwarder implements ClusterState.Forwarding {
   private void sendAgain(boolean isHeld) {
     List<Pending> failed = new ArrayList<>();
     List<Pending> round = new ArrayList<>();
-    boolean resumes;
+    ClientWait resumed;
     synchronized (this) {
       retries.sort(Comparator.comparingLong(each -> each.order));
       boolean hasEnded = retries.stream().anyMatch(each -> each.refusal != null) && !mayWait();
@@ -527,13 +528,13 @@ public final class Forwarder implements ClusterState.Forwarding {
       retries.addAll(later);
       lastRun.clear();
       inFlight += round.size();
-      resumes = endRound(false);
+      resumed = endRound(false);
     }
     failed.forEach(each -> finish(each, Objects.requireNonNull(each.refusal)));
     Topology topology = newest.get();
     round.forEach(each -> transmit(each, topology));
-    if (resumes) {
-      session.output().resume();
+    if (resumed != null) {
+      resumed.resume();
     }
   }
 
@@ -562,11 +563,6 @@ public final class Forwarder implements ClusterState.Forwarding {
           waits.remove(link);
           answer.accept(reply);
         });
-  }
-
-  @Override
-  public boolean isBlocked() {
-    return !waits.isEmpty();
   }
 
   // ---- watched keys

@@ -6,11 +6,12 @@ import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyView;
-import io.hydrion.execution.Blocking;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.session.BlockedClient;
 import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.execution.session.ClientOutput;
+import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.QueuedCommand;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.Transaction;
@@ -185,8 +186,7 @@ public final class Proxy {
 
   /** Retries the client's current command after the given delay. */
   public void postponeBy(long millis, Session session) {
-    session.setHalt(Session.Halt.POSTPONED);
-    timers.after(millis, session.output()::resume);
+    timers.after(millis, session.suspend(ClientWait.Reason.CLUSTER)::resume);
   }
 
   /**
@@ -498,8 +498,10 @@ public final class Proxy {
   }
 
   /** Moves a blocked client's wait to the node that now has the slot, or will serve it. */
-  public void forwardBlocked(Session session, QueuedCommand command, int slot) {
-    Consumer<OwnedBytes> then = reply -> Blocking.release(session, reply, 0, null);
+  public void forwardBlocked(BlockedClient waiter, int slot) {
+    Session session = waiter.session;
+    QueuedCommand command = waiter.command;
+    Consumer<OwnedBytes> then = waiter.wait::finish;
     Call call;
     try {
       OwnedBytes bytes = RespWriter.pooled(command.memory(), out -> write(command, out));
@@ -523,8 +525,9 @@ public final class Proxy {
     if (place != null) {
       return place::fill;
     }
-    session.setHalt(Session.Halt.BLOCKED);
-    return reply -> Blocking.release(session, reply, 0, null);
+    boolean blocks = request.hasFlag(CommandFlags.BLOCKING);
+    return session.suspend(blocks ? ClientWait.Reason.BLOCKED : ClientWait.Reason.OFFLOADED)
+        ::finish;
   }
 
   /** Sends a command of a client to all other nodes without waiting. */
@@ -587,8 +590,7 @@ public final class Proxy {
         || !(request.command().runsScript() || session.isInTransaction())) {
       return false;
     }
-    session.setHalt(Session.Halt.POSTPONED);
-    withTimeout(delivered).thenRun(session.output()::resume);
+    withTimeout(delivered).thenRun(session.suspend(ClientWait.Reason.CLUSTER)::resume);
     return true;
   }
 }

@@ -6,16 +6,17 @@ import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.Help;
-import io.hydrion.execution.Blocking;
 import io.hydrion.execution.ClientInfo;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.dispatch.ClientLifecycle;
+import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.ClusterState;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.state.Pause;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -423,7 +424,7 @@ public final class ClientCommands {
             return null;
           };
       // Wait for running scripts, because operators rely on no write following the reply.
-      out.okOr(request.isNested() ? begin.get() : request.locks().underAllLocks(begin));
+      out.okOr(request.locks().betweenCommands(begin));
     }
   }
 
@@ -465,7 +466,8 @@ public final class ClientCommands {
   }
 
   private static void replyLater(Session session, CompletableFuture<byte[]> reply) {
-    session.setHalt(Session.Halt.BLOCKED);
-    reply.thenAccept(bytes -> Blocking.release(session, bytes, 0, null));
+    reply
+        .thenApply(OwnedBytes::wrap)
+        .thenAccept(session.suspend(ClientWait.Reason.OFFLOADED)::finish);
   }
 }

@@ -260,7 +260,7 @@ public final class HashExpiryCommands {
       } else if (hash.expireAt() == Partition.NEVER) {
         out.integer(NO_EXPIRY);
       } else {
-        out.integer((hash.expireAt() - base + unit - 1) / unit);
+        out.integer((Math.max(0, hash.expireAt() - base) + unit - 1) / unit);
       }
     }
   }

@@ -411,7 +411,7 @@ public final class GenericCommands {
   private static void recount(Request request, Entry entry) {
     reread(request.db(), entry);
     request.db().partition(entry).recountObject(entry);
-    request.db().signals().invalidate(entry);
+    request.db().signals().changedSilently(entry);
   }
 
   private static void touch(Request request, RespWriter out) {

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 public final class ScanCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row("KEYS", 2, "generic", "1.0.0", READONLY, "pattern")
+          row("KEYS", 2, "generic", "1.0.0", READONLY | ALL_SHARDS, "pattern")
               .acl("keyspace", "dangerous")
               .tips("request_policy:all_shards", "nondeterministic_output_order")
               .ignoresValues()
@@ -32,7 +32,7 @@ public final class ScanCommands {
               .complexity("O(N), N = keys of the database")
               .summary("Lists the keys that match a glob pattern.")
               .run(ScanCommands::keys),
-          row("RANDOMKEY", 1, "generic", "1.0.0", READONLY)
+          row("RANDOMKEY", 1, "generic", "1.0.0", READONLY | ALL_SHARDS)
               .tips(
                   "request_policy:all_shards", "response_policy:special", "nondeterministic_output")
               .ignoresValues()

@@ -9,11 +9,11 @@ import static io.hydrion.protocol.spec.CommandFlags.*;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.cluster.topology.Node;
-import io.hydrion.command.Offload;
 import io.hydrion.durability.DatasetLoader;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.ClusterState;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.SessionAddresses;
@@ -35,7 +35,6 @@ import io.hydrion.util.io.Addresses;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.util.List;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -140,7 +139,7 @@ public final class ReplicationCommands {
       throw new CommandError("ERR REPLICAOF not allowed while failing over.");
     }
     if (request.is(1, "no") && request.is(2, "one")) {
-      changeRole(request, out, () -> lead());
+      changeRole(request, out, false, this::lead);
       return;
     }
     if (!request.isLong(2) || request.longAt(2) < 0 || request.longAt(2) > PORT_MAX) {
@@ -148,7 +147,7 @@ public final class ReplicationCommands {
     }
     String host = request.text(1);
     int port = (int) request.longAt(2);
-    changeRole(request, out, () -> follow(host, port));
+    changeRole(request, out, true, () -> follow(host, port));
   }
 
   private boolean isFailingOver() {
@@ -168,22 +167,46 @@ public final class ReplicationCommands {
 
   /**
    * Changes the replication role in the background, because it may have to wait for replicated
-   * commands that are still running, or that a script has held up.
+   * commands that a script has held up, and for the commands of clients that are running.
    */
-  private void changeRole(Request request, RespWriter out, Supplier<String> change) {
+  private void changeRole(
+      Request request, RespWriter out, boolean isFollowing, Supplier<String> change) {
     boolean mayWait = request.suspension().mayBlock();
     ServerFlags flags = request.worker().context().flags();
-    Offload.<Consumer<RespWriter>>run(
-        request,
-        out,
-        () -> {
-          if (mayWait && !replication.awaitDelayedChanges()) {
-            return to -> to.error(flags.busyError());
-          }
-          String reply = change.get();
-          return to -> to.simple(reply);
-        },
-        Consumer::accept);
+    if (!mayWait) {
+      out.simple(change.get());
+      return;
+    }
+    boolean[] hasCaughtUp = {false};
+    request
+        .suspension()
+        .await(
+            () -> hasCaughtUp[0] = replication.awaitDelayedChanges(),
+            (again, reply) -> {
+              if (!hasCaughtUp[0]) {
+                throw new CommandError(flags.busyError());
+              }
+              reply.simple(isFollowing ? withoutWriters(again, change) : change.get());
+            });
+  }
+
+  /**
+   * Changes the role once the running scripts and transactions have ended. It holds no shard
+   * meanwhile, because the old link's thread may need some in order to end.
+   */
+  private String withoutWriters(Request request, Supplier<String> change) {
+    request
+        .locks()
+        .betweenCommands(
+            () -> {
+              context.pause().holdWrites();
+              return null;
+            });
+    try {
+      return change.get();
+    } finally {
+      context.pause().releaseWrites();
+    }
   }
 
   /** Implements REPLCONF, whose option-value pairs a replica sends before PSYNC. */
@@ -287,7 +310,7 @@ public final class ReplicationCommands {
     SessionAddresses client =
         new SessionAddresses(address(request, 2), address(request, 3), isLoopback, false);
     List<String> names = IntStream.range(5, request.argc()).mapToObj(request::text).toList();
-    node.setHalt(Session.Halt.BLOCKED);
+    node.suspend(ClientWait.Reason.BLOCKED); // never resumed, since the handover ends this session
     node.output().handOverTo(client, names);
   }
 

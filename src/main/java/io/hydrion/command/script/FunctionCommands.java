@@ -95,7 +95,7 @@ public final class FunctionCommands {
         .tips("request_policy:all_shards", "response_policy:one_succeeded")
         .complexity("O(1)")
         .summary("Stops the running function.")
-        .run((request, out) -> out.okOr(functions().kill()));
+        .run((request, out) -> functions().kill(request, out));
     command
         .sub("LIST", -2, "7.0.0", NOSCRIPT, "[LIBRARYNAME library-name-pattern] [WITHCODE]")
         .tips("nondeterministic_output_order")
@@ -115,7 +115,7 @@ public final class FunctionCommands {
         .tips("nondeterministic_output", "request_policy:all_shards", "response_policy:special")
         .complexity("O(1)")
         .summary("Shows the running function and the number of libraries and functions.")
-        .run((request, out) -> functions().describe(out));
+        .run((request, out) -> functions().describe(request, out));
     return command;
   }
 

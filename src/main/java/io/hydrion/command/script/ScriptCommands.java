@@ -96,7 +96,7 @@ public final class ScriptCommands {
         .tips("request_policy:all_shards", "response_policy:one_succeeded")
         .complexity("O(1)")
         .summary("Stops the running script.")
-        .run((request, out) -> out.okOr(scripts.kill()));
+        .run(scripts::kill);
     command
         .sub("LOAD", 3, "2.6.0", NOSCRIPT | STALE, "script")
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")

@@ -159,9 +159,8 @@ public final class ConfigCommands {
     if (restripes && request.isNested()) {
       throw new CommandError("ERR shards cannot be changed inside a transaction");
     }
-    // Lock the shards before the settings, because a transaction may hold shard locks while it
-    // waits for the settings lock.
-    String error = restripes ? request.locks().underAllLocks(change) : change.get();
+    // A running script or transaction keeps the settings with which it began.
+    String error = request.locks().betweenCommands(change);
     if (error == null && filtersAddresses) {
       closeDenied.accept(request.session());
     }

@@ -37,7 +37,7 @@ public final class ServerCommands {
   /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(
-        row("DBSIZE", 1, "server", "1.0.0", READONLY | FAST)
+        row("DBSIZE", 1, "server", "1.0.0", READONLY | FAST | ALL_SHARDS)
             .acl("keyspace")
             .tips("request_policy:all_shards", "response_policy:agg_sum")
             .scatter(Target.PRIMARIES, Merge.SUM)

@@ -37,8 +37,9 @@ public final class ClientLifecycle {
    */
   public void disconnected(Session session) {
     context.sessions().remove(session);
-    context.clientMemory().forget(session);
+
     endDeliveries(session);
+    session.waiting().cancel();
     if (session.waiting().deferCleanup(() -> disconnected(session))) {
       return;
     }
@@ -46,6 +47,7 @@ public final class ClientLifecycle {
     context.tracking().forget(session);
     transactions.forget(session);
     forgetReplica.accept(session);
+    context.clientMemory().forget(session);
     ClusterState.Forwarding forwarding = session.cluster().forwarding();
     if (forwarding != null) {
       forwarding.close();
@@ -61,14 +63,14 @@ public final class ClientLifecycle {
   }
 
   /**
-   * Cancels the wait of a blocked or postponed client.
+   * Cancels the wait of a blocked client, which the caller must then resume.
    *
    * @return false if its connection has already been told to resume, or is about to be
    */
   public boolean cancelWait(Session session) {
     // Interrupting the client's background work also resumes its connection.
     executor.background().interrupt(session);
-    return executor.blocking().forget(session) || pause.forget(session);
+    return executor.blocking().forget(session);
   }
 
   /** Closes a client's connection at once, whatever it is doing (CLIENT KILL). */

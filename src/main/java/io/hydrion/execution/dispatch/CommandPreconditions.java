@@ -10,6 +10,7 @@ import io.hydrion.execution.Transactions;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.metrics.Monitors;
+import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.Transaction;
 import io.hydrion.execution.state.Pause;
@@ -76,7 +77,7 @@ final class CommandPreconditions {
   }
 
   /**
-   * Checks a command. If it does not pass, an error has been written or the session halted.
+   * Checks a command. If it does not pass, an error has been written or the client suspended.
    *
    * @param row the command table entry for its name, or null
    * @return the command to run, which may be a subcommand; null when nothing is to run
@@ -149,16 +150,15 @@ final class CommandPreconditions {
       return reject(
           session, worker, command, eviction.refusal(session.nextDatabase(), request.byteCount()));
     }
-    error = session.isSentinel() ? null : writeError(request);
+    boolean isOutOfContext =
+        (session.restrictions() & Session.SUBSCRIBED) != 0
+            && !command.has(CommandFlags.WHILE_SUBSCRIBED);
+    // Redis checks the context after the restrictions on writes, and before the others.
+    int waived = session.isSentinel() ? ~0 : isOutOfContext ? ServerFlags.UNAVAILABLE : 0;
+    error = serverFlags.refusal(command, request.flags(), waived);
     if (error != null) {
       return reject(session, worker, command, error);
-    }
-    if ((serverFlags.restrictions() & ServerFlags.LACKS_REPLICAS) != 0
-        && request.hasFlag(CommandFlags.WRITE)) {
-      return reject(session, worker, command, Errors.NO_REPLICAS);
-    }
-    if ((session.restrictions() & Session.SUBSCRIBED) != 0
-        && !command.has(CommandFlags.WHILE_SUBSCRIBED)) {
+    } else if (isOutOfContext) {
       return reject(
           session,
           worker,
@@ -167,21 +167,8 @@ final class CommandPreconditions {
               + command.fullName()
               + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in"
               + " this context");
-    }
-    if (session.isSentinel()) {
+    } else if (session.isSentinel()) {
       return command; // the remaining checks do not apply to Sentinel clients
-    }
-    if ((serverFlags.restrictions() & ServerFlags.STALE) != 0
-        && !request.hasFlag(CommandFlags.STALE)) {
-      return reject(session, worker, command, Errors.STALE);
-    }
-    if ((serverFlags.restrictions() & ServerFlags.LOADING) != 0
-        && !request.hasFlag(CommandFlags.LOADING)) {
-      return reject(session, worker, command, Errors.LOADING);
-    }
-    if ((serverFlags.restrictions() & ServerFlags.BUSY) != 0
-        && !command.has(CommandFlags.ALLOW_BUSY)) {
-      return reject(session, worker, command, serverFlags.busyError());
     }
     if ((session.modes().isMonitor || session.peer() == Session.Peer.REPLICA)
         && (command.flags() & KEYSPACE) != 0) {
@@ -205,14 +192,15 @@ final class CommandPreconditions {
                 .anyMatch(each -> each.has(CommandTrait.SENTINEL));
   }
 
-  /** Whether the command has to wait for the end of a pause; its client is halted then. */
+  /** Whether the command has to wait for the end of a pause; its client is suspended then. */
   private boolean postpones(Session session, Request request) {
+    long round = pause.round();
     boolean waits =
-        !session.modes().isMonitor
-            && session.peer() != Session.Peer.REPLICA
-            && pause.postpones(session, request.flags());
+        pause.holdsBack(request.flags())
+            && !session.modes().isMonitor
+            && session.peer() != Session.Peer.REPLICA;
     if (waits) {
-      session.setHalt(Session.Halt.POSTPONED);
+      pause.postpone(session, round, session.suspend(ClientWait.Reason.PAUSE)::resume);
     }
     return waits;
   }
@@ -285,20 +273,6 @@ final class CommandPreconditions {
       transaction.fail();
     }
     worker.out().error(error);
-  }
-
-  /**
-   * Returns the error if writes are currently refused, or null. PING also fails while changes
-   * cannot be persisted.
-   */
-  private @Nullable String writeError(Request request) {
-    if (request.hasFlag(CommandFlags.WRITE)) {
-      String error = serverFlags.writeError();
-      return error != null && request.command().has(CommandTrait.FREES_DISK)
-          ? serverFlags.freeingError()
-          : error;
-    }
-    return request.command().has(CommandTrait.HEALTH_CHECK) ? serverFlags.diskError() : null;
   }
 
   private static final byte[] QUEUED = Bytes.of("+QUEUED\r\n");

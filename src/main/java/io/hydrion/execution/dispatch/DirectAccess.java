@@ -10,9 +10,8 @@ import io.hydrion.execution.change.PostCommandTasks;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.execution.session.InternalSession;
-import io.hydrion.execution.session.PendingReplies;
+import io.hydrion.execution.session.ReplyBarrier;
 import io.hydrion.execution.state.Pause;
-import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
@@ -29,7 +28,6 @@ import io.hydrion.util.SeededHash;
 import io.hydrion.util.Slots;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.Consumer;
-import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** Reads and writes keys of database 0 for threads of the embedding application. Thread-safe. */
@@ -53,8 +51,8 @@ public final class DirectAccess {
   private final Eviction eviction;
   private final Reclaimer reclaimer;
   private final Pause pause;
-  private final LongConsumer awaitLog;
-  private final Consumer<PendingReplies> awaitReplicas;
+
+  private final Consumer<ReplyBarrier> awaitBarrier;
   private final Keyspace keyspace;
   private final AtomicReferenceArray<@Nullable Caller> callers;
 
@@ -62,23 +60,20 @@ public final class DirectAccess {
   private final Worker settler;
 
   /**
-   * @param awaitLog waits until the append log is safe up to a position; throws when that fails
-   * @param awaitReplicas waits until replicas have confirmed a change; throws when they do not
+   * @param awaitBarrier waits until a result has passed its barrier; throws when that fails
    */
   public DirectAccess(
       ServerContext context,
       CommandExecutor executor,
       Eviction eviction,
       Reclaimer reclaimer,
-      LongConsumer awaitLog,
-      Consumer<PendingReplies> awaitReplicas) {
+      Consumer<ReplyBarrier> awaitBarrier) {
     pause = context.pause();
     this.context = context;
     this.executor = executor;
     this.eviction = eviction;
     this.reclaimer = reclaimer;
-    this.awaitLog = awaitLog;
-    this.awaitReplicas = awaitReplicas;
+    this.awaitBarrier = awaitBarrier;
     keyspace = context.keyspace();
     settler = new Worker(context);
     callers = new AtomicReferenceArray<>(keyspace.shardCount());
@@ -148,19 +143,30 @@ public final class DirectAccess {
     return caller;
   }
 
-  /** As {@link #begin}, for a change: waits until writes are allowed. */
-  private Caller beginChange(byte[] key) {
-    String error = context.flags().writeError();
-    if (error != null) {
-      throw new CommandError(error);
-    }
+  /** Like {@link #begin(byte[])}, once the server may run a command with these flags. */
+  private Caller begin(byte[] key, int commandFlags) {
     while (true) {
+      admit(commandFlags);
       Caller caller = begin(key);
-      if ((context.flags().restrictions() & ServerFlags.PAUSED) == 0) {
+      if (context.flags().refusal(commandFlags, 0) == null && !pause.holdsBack(commandFlags)) {
         return caller;
       }
       end(caller);
-      pause.awaitWrites();
+    }
+  }
+
+  /**
+   * Waits for the end of a pause that applies to a command with these flags.
+   *
+   * @throws CommandError if the server's state refuses the command
+   */
+  private void admit(int commandFlags) {
+    String error = context.flags().refusal(commandFlags, 0);
+    if (error != null) {
+      throw new CommandError(error);
+    }
+    for (long round = pause.round(); pause.holdsBack(commandFlags); round = pause.round()) {
+      pause.awaitNextRound(round);
     }
   }
 
@@ -174,9 +180,8 @@ public final class DirectAccess {
    */
   private void end(Caller caller, boolean isChange) {
     Worker worker = caller.worker;
-    long position;
     PostCommandTasks changes = null;
-    PendingReplies pending;
+    ReplyBarrier barrier;
     try {
       if (keyspace.stores().isUsed()) {
         worker.storeRules().finish(worker.request());
@@ -187,8 +192,10 @@ public final class DirectAccess {
         worker.storeRules().demote(worker.request());
       }
       worker.publishChanges();
-      position = worker.appender().takePosition();
-      pending = pending(isChange);
+      barrier =
+          worker
+              .takeBarrier()
+              .followedBy(executor.barrier(InternalSession.SESSION, isChange, 0), 0);
       if (!worker.changes().isEmpty()) {
         changes = new PostCommandTasks(context.budget().work());
         changes.takeOver(worker.changes());
@@ -202,24 +209,7 @@ public final class DirectAccess {
     if (changes != null) {
       settle(changes);
     }
-    if (position != 0) {
-      awaitLog.accept(position);
-    }
-    if (pending != null) {
-      awaitReplicas.accept(pending);
-    }
-  }
-
-  /** Returns what the result of a call must wait for from replicas, or null if nothing. */
-  private @Nullable PendingReplies pending(boolean isChange) {
-    ServerFlags flags = context.flags();
-    if (!flags.mayHold(isChange) || !flags.holds(InternalSession.SESSION, isChange)) {
-      return null;
-    }
-    PendingReplies pending = new PendingReplies();
-    long offset = context.journal().changedOffset();
-    pending.add(0, 0, offset, isChange, flags.needsAll(InternalSession.SESSION, isChange));
-    return pending;
+    awaitBarrier.accept(barrier);
   }
 
   private void settle(PostCommandTasks changes) {
@@ -250,7 +240,7 @@ public final class DirectAccess {
   }
 
   public byte @Nullable [] get(byte[] key) {
-    Caller caller = begin(key);
+    Caller caller = begin(key, CommandFlags.READONLY);
     try {
       return findString(caller) ? caller.entry.copyValue() : null;
     } finally {
@@ -259,7 +249,7 @@ public final class DirectAccess {
   }
 
   public int get(byte[] key, byte[] into) {
-    Caller caller = begin(key);
+    Caller caller = begin(key, CommandFlags.READONLY);
     try {
       if (!findString(caller)) {
         return -1;
@@ -286,11 +276,9 @@ public final class DirectAccess {
 
   /** Sets a key; {@code ttlMillis} 0 means no expiry. */
   public void set(byte[] key, byte[] value, long ttlMillis) {
-    if ((context.flags().restrictions() & ServerFlags.PAUSED) != 0) {
-      pause.awaitWrites(); // nothing can be evicted during a pause
-    }
+    admit(CommandFlags.WRITE); // before evicting, which a pause prevents
     evictFor(value.length);
-    Caller caller = beginChange(key);
+    Caller caller = begin(key, CommandFlags.WRITE);
     try {
       Entry entry = caller.entry;
       caller.db.write(entry);
@@ -307,7 +295,7 @@ public final class DirectAccess {
   }
 
   public boolean delete(byte[] key) {
-    Caller caller = beginChange(key);
+    Caller caller = begin(key, CommandFlags.WRITE);
     boolean found = false;
     try {
       found = caller.db.write(caller.entry);
@@ -324,7 +312,7 @@ public final class DirectAccess {
   }
 
   public boolean exists(byte[] key) {
-    Caller caller = begin(key);
+    Caller caller = begin(key, CommandFlags.READONLY);
     try {
       return caller.db.readQuietly(caller.entry);
     } finally {
@@ -333,11 +321,15 @@ public final class DirectAccess {
   }
 
   public long size() {
-    long size = keyspace.countKeys(0);
-    PendingReplies pending = pending(false);
-    if (pending != null) {
-      awaitReplicas.accept(pending);
+    admit(CommandFlags.READONLY);
+    long size;
+    keyspace.locks().lock(keyspace.allShards());
+    try {
+      size = keyspace.countKeys(0);
+    } finally {
+      keyspace.locks().unlock(keyspace.allShards());
     }
+    awaitBarrier.accept(executor.barrier(InternalSession.SESSION, false, 0));
     return size;
   }
 }

@@ -9,6 +9,7 @@ import io.hydrion.execution.Transactions;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.eviction.Reclaimer;
+import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.Sessions;
 import io.hydrion.execution.state.ServerFlags;
@@ -66,7 +67,7 @@ public final class Dispatcher {
    * Runs the commands in a range of bytes and leaves their replies in the worker's writer.
    *
    * @return the offset of the first byte to keep: an incomplete command, or, when the session has
-   *     been halted or its time slice is over, the commands still to run
+   *     been suspended or closed, or its time slice is over, the commands still to run
    */
   public int process(Session session, Worker worker, byte[] a, int from, int end) {
     CommandBatch batch = worker.batch();
@@ -104,15 +105,15 @@ public final class Dispatcher {
           if (worker.longBatch() != null) {
             i = startLongBatch(session, worker, a, i);
           }
-          if (isAlone && session.halt() != Session.Halt.POSTPONED) {
+          if (isAlone && !session.isPostponed()) {
             worker.request().forgetDetached();
             decoder.releaseDetached();
           }
-          if (session.halt() != Session.Halt.NONE || worker.isTimeSliceOver()) {
+          if (!session.isRunnable() || worker.isTimeSliceOver()) {
             decoder.restore(a);
             decoder.reset();
             int start = i == 0 ? at : batch.end(i - 1);
-            return session.halt() == Session.Halt.POSTPONED ? start : batch.end(i);
+            return session.isPostponed() ? start : batch.end(i);
           }
         }
         at = next;
@@ -130,7 +131,7 @@ public final class Dispatcher {
       logTags.swap(outer);
       if (worker.request().session() == session
           && session.activity().lastCommand() != worker.running()
-          && (session.halt() == Session.Halt.NONE || !session.waiting().awaitsDisk())) {
+          && !session.awaits(ClientWait.Reason.DISK)) {
         session.activity().setLastCommand(worker.running());
       }
       if (sessions.isReplyBufferResizing()) {
@@ -144,7 +145,8 @@ public final class Dispatcher {
       session.activity().commands += worker.commandsInBatch();
       worker.end();
       // A client that has waited for a lock keeps its reservations for its whole time slice.
-      if ((session.restrictions() & Session.AWAITED_LOCK) != 0 && !session.waiting().awaitsLock()) {
+      if ((session.restrictions() & Session.AWAITED_LOCK) != 0
+          && !session.awaits(ClientWait.Reason.LOCK)) {
         session.waiting().endLockWait();
       }
       if (end - from > COUNTED_FROM) {
@@ -207,7 +209,7 @@ public final class Dispatcher {
       awaitLock(session, worker, busy);
     }
     Throttle.end(session);
-    if (asks && !session.isInTransaction() && session.halt() != Session.Halt.POSTPONED) {
+    if (asks && !session.isInTransaction() && !session.isPostponed()) {
       session.setAsking(false); // ASKING lasts for one command or transaction
     }
     session.replies().endReply();
@@ -234,6 +236,9 @@ public final class Dispatcher {
     if (serverFlags.isBusy()) {
       preconditions.reject(session, worker, worker.request().command(), serverFlags.busyError());
       return;
+    }
+    if (worker.commandsInBatch() > 0) {
+      session.waiting().endLockWait(); // the client has had its turn, so it goes to the back
     }
     session.waiting().awaitLock(miss);
     if (serverFlags.isBusy()) {

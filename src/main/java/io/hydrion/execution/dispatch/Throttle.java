@@ -2,6 +2,7 @@ package io.hydrion.execution.dispatch;
 
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
@@ -82,8 +83,7 @@ final class Throttle {
     }
     logins.countDelayed();
     session.auth().hasWaitedToLogIn = true;
-    session.setHalt(Session.Halt.POSTPONED);
-    timers.after(delay, session.output()::resume);
+    timers.after(delay, session.suspend(ClientWait.Reason.LOGIN_DELAY)::resume);
     return true;
   }
 
@@ -96,7 +96,7 @@ final class Throttle {
    * run again.
    */
   static void end(Session session) {
-    if (session.halt() != Session.Halt.POSTPONED) {
+    if (!session.isPostponed()) {
       session.auth().isCharged = false;
       session.auth().hasWaitedToLogIn = false;
     }

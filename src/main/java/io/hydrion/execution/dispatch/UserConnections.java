@@ -64,7 +64,7 @@ public final class UserConnections implements Users.Clients {
 
   /** Closes a connection, but not before the reply to the command that causes it. */
   private void close(Session session) {
-    session.auth().logout(context.users().defaultUser());
+
     clients.kill(session, true);
   }
 }

@@ -238,9 +238,7 @@ public final class Reclaimer implements DirectReclaim {
   @Override
   public void assistNested(Request request) {
     long excess = budget.machineExcess();
-    // Do not evict on a parallel replay thread, which only borrows its shard locks from the
-    // replication thread.
-    if (excess > 0 && !request.worker().effects().isCollecting()) {
+    if (excess > 0) {
       eviction.evictNested(request, excess + LARGE_BYTES);
       keepUp(request.worker(), LARGE_BYTES);
     }

@@ -235,9 +235,10 @@ public final class QueryRunner implements AutoCloseable {
     // In a script, this is the script's internal session, so a client disconnect does not cancel
     // the query.
     Session session = request.session();
+
     budget.setSupervisor(
         () -> {
-          if (session.hasLeft()) {
+          if (session.isAbandoned()) {
             budget.cancel();
           } else {
             limit.check();
@@ -421,7 +422,7 @@ public final class QueryRunner implements AutoCloseable {
 
     private void cancelIfUnwanted() {
       if (Thread.currentThread().isInterrupted()
-          || (session.isClosing() && mode != Mode.PARALLEL_WRITE)) {
+          || (mode != Mode.PARALLEL_WRITE && session.isAbandoned())) {
         budget.cancel();
       }
     }

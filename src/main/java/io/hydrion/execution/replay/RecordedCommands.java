@@ -21,7 +21,6 @@ public final class RecordedCommands {
   private final Worker worker;
   private final Session session;
   private final RespDecoder decoder;
-  private boolean prefetches = true;
 
   /** Receives the decoded commands in order. */
   public interface Target {
@@ -42,19 +41,10 @@ public final class RecordedCommands {
   }
 
   public RecordedCommands(ServerContext context, Worker worker, Session session) {
-    this(context, worker, session, session.decoder());
-  }
-
-  RecordedCommands(ServerContext context, Worker worker, Session session, RespDecoder decoder) {
-    this.decoder = decoder;
+    decoder = session.decoder();
     this.context = context;
     this.worker = worker;
     this.session = session;
-  }
-
-  /** Sets whether keys are prefetched, which only pays if this thread runs their commands. */
-  void setPrefetches(boolean value) {
-    prefetches = value;
   }
 
   /**
@@ -70,7 +60,7 @@ public final class RecordedCommands {
       batch.clear();
       boolean isAlone = decoder.hasDetached();
       int next = decoder.decode(a, at, end, batch, isAlone ? 1 : CommandBatch.COMMANDS_MAX);
-      if (prefetches && !isAlone) {
+      if (!isAlone) {
         worker.prefetch().prepare(batch, session.database(), a);
       }
       for (int i = 0; i < batch.count(); i++) {
@@ -103,7 +93,7 @@ public final class RecordedCommands {
     request.point(session, row, a, batch.offsets(), batch.lengths(), first, batch.argc(i));
     if (decoder.hasDetached()) {
       request.pointDetached(decoder);
-    } else if (prefetches && row == worker.prefetch().command(i)) {
+    } else if (row == worker.prefetch().command(i)) {
       request.pointHashes(worker.prefetch().slots(), worker.prefetch().hashes());
     }
     CommandSpec command = request.resolve(row);

@@ -52,9 +52,6 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   private static final int KEPT_MAX = 1024 * 1024;
   private static final int REASON_MAX = 300;
 
-  /** When this many bytes arrive at once, the replica is falling behind and uses more threads. */
-  private static final int BEHIND_BYTES = 32 * 1024;
-
   private final ServerContext context;
   private final CommandExecutor executor;
   private final Transactions transactions;
@@ -69,17 +66,6 @@ public final class ReplicationApplier implements RecordedCommands.Target {
    */
   private final boolean forwardsStream;
 
-  /**
-   * The batch of replicated commands, from buffer offset {@link #start} on, that wait to be applied
-   * in parallel. Created on first use.
-   */
-  private @Nullable ParallelBatch batch;
-
-  /** Whether a skipped unknown command lies in the buffer before the next command. */
-  private boolean hasSkipped;
-
-  private boolean isBatching;
-  private int batchedBytes;
   private volatile boolean hasFailed;
   private final AtomicReference<@Nullable String> divergence = new AtomicReference<>();
   private volatile boolean isStopped;
@@ -124,16 +110,11 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     this.transactions = transactions;
     this.session = session;
     database = session::database;
-    worker = newWorker();
+    worker = new Worker(context);
+    worker.out().setErrorListener(text -> failed(worker.request(), text));
     commands = new RecordedCommands(context, worker, session);
     session.setPeer(Session.Peer.PRIMARY);
     session.decoder().setBulkLengthMax(Integer.MAX_VALUE);
-  }
-
-  private Worker newWorker() {
-    Worker made = new Worker(context);
-    made.out().setErrorListener(text -> failed(made.request(), text));
-    return made;
   }
 
   private void failed(Request request, String text) {
@@ -184,9 +165,6 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   public void close() {
     reset();
     worker.retire();
-    if (batch != null) {
-      batch.close();
-    }
   }
 
   /**
@@ -244,14 +222,9 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     end += len;
     worker.begin(session, end - decoded, buffer.length - end);
     worker.out().setMuted(true);
-    isBatching = len >= BEHIND_BYTES && mayBatch();
-    // Skip key prefetching if most commands will run on other threads, judging by how many bytes of
-    // the previous read were batched.
-    commands.setPrefetches(!isBatching || batchedBytes < len / 2);
-    batchedBytes = 0;
     try {
       decoded = commands.read(buffer, decoded, end, this);
-      runBatch();
+      checkNotDiverged();
     } catch (RuntimeException | Error e) {
       diverge(e.toString());
       throw e;
@@ -270,41 +243,6 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     if (session.isClosing()) {
       throw new IOException("a transaction of the primary is too long");
     }
-  }
-
-  /**
-   * Whether commands may be applied in parallel. Not with MONITOR clients or keyspace
-   * notifications, which need the primary's order.
-   */
-  private boolean mayBatch() {
-    return forwardsStream
-        // When memory is full, apply commands one by one, because a parallel batch could fail
-        // halfway.
-        && !context.keyspace().slabs().isFull()
-        && context.settings().ioThreads() > 1
-        && context.telemetry().monitors().isEmpty()
-        && context.flags().notifiedClasses() == 0;
-  }
-
-  private boolean addToBatch(Request request, int after) {
-    if (batch == null) {
-      batch = new ParallelBatch(context, executor, session, this::newWorker);
-    }
-    int from = start + batch.length();
-    return batch.add(request, buffer, from, after - from);
-  }
-
-  /** Runs the pending parallel batch, which must finish before the next command runs. */
-  private void runBatch() throws IOException {
-    if (batch != null && batch.length() > 0) {
-      int length = batch.length();
-      worker.appender().setSource(buffer, start, length, Inserts.NONE, database);
-      ParallelBatch ready = batch;
-      whenUnlocked(() -> executor.runBatch(worker, ready.shards(), ready::run));
-      start += length;
-      batchedBytes += length;
-    }
-    checkNotDiverged();
   }
 
   private void checkNotDiverged() throws IOException {
@@ -362,16 +300,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       worker.locks().release();
       worker.storeRules().prefetch(request);
     }
-    long bytes = request.byteCount() + session.memory().queuedBytes();
-    if (bytes <= KEPT_MAX
-        && isBatching
-        && !hasSkipped
-        && inserts.isEmpty()
-        && addToBatch(request, after)) {
-      return;
-    }
-    runBatch();
-    hasSkipped = false;
+    checkNotDiverged();
     boolean begins = request.command().name().equals("multi");
     // REPLCONF may carry event store records that cannot be applied while the disk is full, so
     // forward it to sub-replicas only after it succeeds.
@@ -418,7 +347,6 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     TierException failure = stores.tierFailure();
     if (failure != null
         && stores.all().stream().anyMatch(store -> store.isTiered() && store.hasOutrunDisk())) {
-      runBatch();
       throw new IOException(failure.getMessage(), failure);
     }
   }
@@ -507,7 +435,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   @Override
   public void refuseUnknown(String why) throws IOException {
     if (context.settings().get(RDB_SKIP_UNKNOWN_TYPES)) {
-      hasSkipped = true;
+
       report("<unknown>", "ERR " + why);
     } else {
       refuse(why);

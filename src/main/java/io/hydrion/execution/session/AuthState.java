@@ -9,6 +9,9 @@ public final class AuthState {
   /** The client's ACL user. Null for the server's internal sessions, which are unrestricted. */
   private volatile @Nullable User account;
 
+  /** The user as it was when the running script or transaction began, or null if none runs. */
+  private @Nullable User pinned;
+
   private volatile PendingLogins.@Nullable Login pendingLogin;
 
   /** Whether the current command is a login that has already waited out its back-off delay. */
@@ -35,6 +38,30 @@ public final class AuthState {
   /** The client's user; null for the server itself, which may do everything. */
   public @Nullable User account() {
     return account;
+  }
+
+  /** The user whose permissions apply to the running command; null if everything is allowed. */
+  public @Nullable User effectiveUser() {
+    return pinned != null ? pinned : account;
+  }
+
+  /**
+   * Keeps the user's current permissions until {@link #unpin}, so that a change of them cannot cut
+   * a script or transaction in half.
+   *
+   * @return false if they are pinned already, in which case the caller must not unpin them
+   */
+  public boolean pin() {
+    User current = account;
+    if (pinned != null || current == null) {
+      return false;
+    }
+    pinned = current.snapshot();
+    return true;
+  }
+
+  public void unpin() {
+    pinned = null;
   }
 
   /**
@@ -85,8 +112,9 @@ public final class AuthState {
 
   /** Makes this script session run as the ACL user of the calling client. */
   public void impersonate(Session client) {
-    if (account != client.auth().account) {
-      account = client.auth().account;
+    User user = client.auth().effectiveUser();
+    if (account != user) {
+      account = user;
     }
   }
 

@@ -14,6 +14,7 @@ public final class BlockedClient {
   public static final int UNCOUNTED_MAX = 4096;
 
   public final Session session;
+  public final ClientWait wait;
   public final QueuedCommand command;
 
   /**
@@ -48,6 +49,7 @@ public final class BlockedClient {
 
   public BlockedClient(
       Session session,
+      ClientWait wait,
       QueuedCommand command,
       List<DatabaseKey> keys,
       long shardSet,
@@ -55,6 +57,7 @@ public final class BlockedClient {
       Consumer<RespWriter> timeoutReply,
       long order) {
     this.session = session;
+    this.wait = wait;
     this.command = command;
     this.keys = keys;
     this.shardSet = shardSet;

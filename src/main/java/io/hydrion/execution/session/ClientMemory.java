@@ -42,15 +42,19 @@ public final class ClientMemory {
    *
    * Connections report what they hold when it changes. Sent replies are not reported, so the sum
    * may be too high, and it is recomputed before a client is closed.
+   *
+   * Only a client's own thread can free its buffers. So they count until it has, and meanwhile the
+   * event loops stop reading if that leaves no room.
    */
   private static final Logger LOG = LoggerFactory.getLogger(ClientMemory.class);
 
   /** What an idle client takes on the heap: its connection and its session. */
-  private static final int CLIENT_BYTES = 2048;
+  public static final int CLIENT_BYTES = 2816;
 
   /** The value of {@link SessionMemory#heldBytes} for a client that is no longer counted. */
   private static final long GONE = -1;
 
+  private static final int MARGIN_BYTES_PER_CLIENT = 256;
   private static final int NAMES_PER_CHECK = 512;
 
   private static final int LOGGED_NAME_MAX = 128;
@@ -101,6 +105,11 @@ public final class ClientMemory {
   /** The part of the total that clients of the HTTP port hold. */
   private final AtomicLong http = new AtomicLong();
 
+  /**
+   * What the evicted clients still hold, until their threads have closed them. Not in the total.
+   */
+  private final AtomicLong unfreed = new AtomicLong();
+
   private volatile long evictedAtMillis = Long.MIN_VALUE;
   private final AtomicLong evicted = new AtomicLong();
 
@@ -118,7 +127,8 @@ public final class ClientMemory {
     this.settings = settings;
     this.sessions = sessions;
     budget.register(
-        Part.CLIENTS, () -> total.get() - http.get() + (long) CLIENT_BYTES * sessions.size());
+        Part.CLIENTS,
+        () -> total.get() - http.get() + unfreed.get() + (long) CLIENT_BYTES * sessions.size());
     budget.register(Part.HTTP, http::get);
     budget.register(Part.UNAUTHENTICATED, logins::bytes);
   }
@@ -166,6 +176,14 @@ public final class ClientMemory {
     logins.resetCount();
   }
 
+  /**
+   * Whether work-memory is overcommitted while evicted clients have yet to free theirs. Threads
+   * must then stop reading requests, since eviction cannot keep up with them.
+   */
+  public boolean isBacklogged() {
+    return unfreed.get() > 0 && work.excess() > 0;
+  }
+
   /** Updates a client's memory usage, and closes clients if the total now exceeds the limit. */
   public void update(Session session) {
     long before = total.get();
@@ -199,7 +217,9 @@ public final class ClientMemory {
     long beyondShare = total.get() + retainedBytes - share();
     return beyondShare <= 0
         ? 0
-        : Math.min(beyondShare - Math.min(work.admittedBytes(), work.limit() / 2), work.excess());
+        : Math.min(
+            beyondShare - Math.min(work.admittedBytes(), work.limit() / 2),
+            work.excess() - unfreed.get());
   }
 
   /**
@@ -254,7 +274,7 @@ public final class ClientMemory {
   private void closeIfStalled(Session session, long passedMillis, Map<Session, Progress> next) {
     count(session);
     long unsent = session.output().pendingBytes();
-    boolean isToSend = session.buffers().awaitsInput && session.halt() == Session.Halt.NONE;
+    boolean isToSend = session.buffers().awaitsInput && session.isRunnable();
     if (session.peer() != Session.Peer.CLIENT || !(isToSend || unsent >= WorkMemory.LARGE_BYTES)) {
       return;
     }
@@ -315,13 +335,33 @@ public final class ClientMemory {
   /** Stops counting a client whose connection has ended. */
   public void forget(Session session) {
     setRestoring(session, false);
-    stopCounting(session);
+    synchronized (session.memory()) {
+      stopCounting(session);
+      unfreed.addAndGet(-session.memory().unfreedBytes);
+      session.memory().unfreedBytes = 0;
+    }
   }
 
-  private void stopCounting(Session session) {
+  /**
+   * Closes a client at once. Its memory counts until {@link #forget}, but nobody else is closed for
+   * it.
+   */
+  private void close(Session session) {
+    session.cutOff();
+    synchronized (session.memory()) {
+      long bytes = stopCounting(session);
+      session.memory().unfreedBytes += bytes;
+      unfreed.addAndGet(bytes);
+    }
+    session.output().close(false);
+  }
+
+  private long stopCounting(Session session) {
     tracked.remove(session);
     session.auth().endPendingLogin();
-    add(session, -Math.max(0, session.memory().heldBytes.getAndSet(GONE)));
+    long bytes = Math.max(0, session.memory().heldBytes.getAndSet(GONE));
+    add(session, -bytes);
+    return bytes;
   }
 
   private void count(Session session) {
@@ -330,6 +370,7 @@ public final class ClientMemory {
             + session.buffers().tlsBytes
             + session.decoder().memory()
             + session.memory().queuedBytes()
+            + session.memory().offloadedBytes()
             + session.memory().namesBytes()
             + session.cluster().heldBytes()
             + session.output().chargedBytes();
@@ -387,13 +428,22 @@ public final class ClientMemory {
         Math.min(
             budget.bytes(Part.RETAINED), holders().mapToLong(ClientMemory::referencedBytes).sum());
     evict(
-        excess(retained),
+        withMargin(excess(retained)),
         each -> settledBytes(each) + (retained > 0 ? referencedBytes(each) : 0),
         each -> each.auth().user(),
         FULL);
-    evict(excess(0), each -> each.memory().heldBytes.get(), each -> each.auth().user(), FULL);
+    evict(
+        withMargin(excess(0)),
+        each -> each.memory().heldBytes.get(),
+        each -> each.auth().user(),
+        FULL);
     long left = total.get();
     exhaustedUpTo = left > wanted ? left + left / 16 : 0;
+  }
+
+  /** Adds to the bytes that must be freed, because each round of evictions sorts all clients. */
+  private long withMargin(long bytes) {
+    return bytes <= 0 ? 0 : bytes + (long) MARGIN_BYTES_PER_CLIENT * sessions.size();
   }
 
   /**
@@ -448,8 +498,6 @@ public final class ClientMemory {
         new UserData(Printable.line(name.substring(0, Math.min(name.length(), LOGGED_NAME_MAX)))),
         holder.bytes + ", because " + reason);
     countEvicted();
-    session.cutOff();
-    stopCounting(session);
-    session.output().close(false);
+    close(session);
   }
 }

@@ -88,13 +88,10 @@ public interface ClientOutput {
   }
 
   /**
-   * Sends the reply to a blocked command, taking ownership of the bytes. {@link #resume} is called
-   * next.
-   *
-   * @param position the append log position that the reply must wait for, or 0 for none
-   * @param pending the replica acknowledgement that the reply must wait for, or null
+   * Sends replies to a suspended client once they have passed their barrier, and takes ownership of
+   * the bytes. Only {@link ClientWait} calls this.
    */
-  default void reply(OwnedBytes bytes, long position, @Nullable PendingReplies pending) {
+  default void reply(OwnedBytes bytes, ReplyBarrier barrier) {
     send(bytes.toBytes());
   }
 
@@ -125,7 +122,10 @@ public interface ClientOutput {
    */
   void close(boolean gently);
 
-  /** Resumes the client's commands after it was blocked or postponed. */
+  /**
+   * Calls {@link Session#resume} on the client's thread, and then runs its next commands. Only
+   * {@link ClientWait} calls this.
+   */
   void resume();
 
   /** How many bytes are still to be transmitted. */

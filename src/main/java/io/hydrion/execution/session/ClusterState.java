@@ -40,9 +40,6 @@ public final class ClusterState {
      */
     void checkPermissions();
 
-    /** Whether the client waits in a blocking command on another node. */
-    boolean isBlocked();
-
     /**
      * Returns the memory held by the client's unanswered forwarded commands and partly received
      * replies.

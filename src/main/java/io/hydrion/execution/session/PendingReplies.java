@@ -4,7 +4,6 @@ import io.hydrion.protocol.Replies;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.util.Arrays;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Marks the replies in a buffer that depend on writes that replicas have not acknowledged yet.
@@ -56,7 +55,7 @@ public final class PendingReplies {
   }
 
   /** Adds the pending replies of another buffer, which is appended at offset {@code after}. */
-  public void add(PendingReplies next, int after) {
+  void add(PendingReplies next, int after) {
     for (int i = 0; i < next.length; i += 2) {
       add(
           after + next.ranges[i],
@@ -66,20 +65,6 @@ public final class PendingReplies {
           next.isInSync);
     }
     isTorn |= next.isTorn;
-  }
-
-  /**
-   * Merges the pending replies of two buffers, the second of which starts at offset {@code after}.
-   * Null stands for no pending replies.
-   */
-  public static @Nullable PendingReplies join(
-      @Nullable PendingReplies first, @Nullable PendingReplies next, int after) {
-    if (next == null) {
-      return first;
-    }
-    PendingReplies all = first == null ? new PendingReplies() : first;
-    all.add(next, after);
-    return all;
   }
 
   /** Makes these replies also wait for the acknowledgements that {@code others} wait for. */

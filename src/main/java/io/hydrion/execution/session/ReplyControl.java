@@ -52,8 +52,8 @@ public final class ReplyControl {
    * is still to come.
    */
   public void endReply() {
-    if (replyMode == ReplyMode.SKIPPING && session.halt() != Session.Halt.BLOCKED) {
-      setReplyMode(session.halt() == Session.Halt.POSTPONED ? ReplyMode.SKIP_NEXT : ReplyMode.ON);
+    if (replyMode == ReplyMode.SKIPPING && !session.awaitsReply()) {
+      setReplyMode(session.isPostponed() ? ReplyMode.SKIP_NEXT : ReplyMode.ON);
     }
   }
 

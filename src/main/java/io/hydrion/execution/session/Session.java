@@ -5,6 +5,7 @@ import io.hydrion.security.audit.Actor;
 import io.hydrion.security.audit.LogTags;
 import io.hydrion.security.audit.RequestIds;
 import io.hydrion.util.io.Addresses;
+import io.hydrion.util.time.Clock;
 import java.net.InetAddress;
 import org.jspecify.annotations.Nullable;
 
@@ -44,6 +45,9 @@ public final class Session implements LogTags.Source {
   /** The client has sent SCRIPT DEBUG, and expects that its scripts do not simply run. */
   public static final int EXPECTS_DEBUGGER = 1 << 10;
 
+  /** How long the queries of a client that has closed its sending side go on. */
+  private static final long HALF_CLOSED_MILLIS = 1000;
+
   /** What is at the other end of the connection. */
   public enum Peer {
     CLIENT,
@@ -53,18 +57,6 @@ public final class Session implements LogTags.Source {
     PRIMARY,
     /** Another node of the cluster, which passes commands on. */
     NODE
-  }
-
-  /** Why the client's commands are not running. */
-  public enum Halt {
-    /** The client is not halted: its commands run normally. */
-    NONE,
-    /** A blocking command is waiting. */
-    BLOCKED,
-    /** The next command has not run yet, for example because of CLIENT PAUSE or a locked shard. */
-    POSTPONED,
-    /** The connection closes once its replies have been sent. */
-    CLOSING
   }
 
   private final long id;
@@ -86,7 +78,8 @@ public final class Session implements LogTags.Source {
   private final @Nullable InetAddress ip;
 
   private volatile int restrictions;
-  private volatile Halt halt = Halt.NONE;
+  private volatile @Nullable ClientWait wait;
+  private volatile boolean isClosing;
   private volatile int database;
   private volatile boolean resp3;
 
@@ -100,6 +93,11 @@ public final class Session implements LogTags.Source {
 
   private volatile boolean cutOff;
   private volatile boolean hasEndedInput;
+
+  /**
+   * When the client closed its side, by the system's monotonic clock, since queries use real time.
+   */
+  private volatile long endedInputMillis;
 
   private volatile @Nullable Transaction transaction;
   private volatile @Nullable TrackingState tracking;
@@ -258,18 +256,63 @@ public final class Session implements LogTags.Source {
     return (restrictions & UNAUTHENTICATED) == 0;
   }
 
-  public Halt halt() {
-    return halt;
+  /**
+   * Stops the client's commands until the returned wait ends. Call this on the thread that runs its
+   * current command.
+   */
+  public ClientWait suspend(ClientWait.Reason reason) {
+    assert wait == null : "the client is already suspended";
+    ClientWait begun = new ClientWait(this, reason);
+    wait = begun;
+    return begun;
   }
 
-  /** Stops the client's commands from running. */
-  public void setHalt(Halt value) {
-    halt = value;
+  /** The client's wait, or null if it is not suspended. */
+  public @Nullable ClientWait currentWait() {
+    return wait;
+  }
+
+  public boolean isSuspended() {
+    return wait != null;
+  }
+
+  /** Whether the client's next command may run: it is neither suspended nor closing. */
+  public boolean isRunnable() {
+    return wait == null && !isClosing;
+  }
+
+  /** Whether the client is suspended for this reason. */
+  public boolean awaits(ClientWait.Reason reason) {
+    ClientWait current = wait;
+    return current != null && current.reason() == reason;
+  }
+
+  /**
+   * Whether the current command has not run, and is {@linkplain ClientWait#repeatsCommand
+   * repeated}.
+   */
+  public boolean isPostponed() {
+    ClientWait current = wait;
+    return current != null && current.repeatsCommand();
+  }
+
+  /** Whether another thread is going to supply the current command's reply. */
+  public boolean awaitsReply() {
+    ClientWait current = wait;
+    return current != null && !current.repeatsCommand();
+  }
+
+  /**
+   * Whether the client's commands go on after an {@linkplain ClientWait#isInternal internal wait}.
+   */
+  public boolean isDeferred() {
+    ClientWait current = wait;
+    return current != null && current.isInternal() && !isClosing;
   }
 
   /** Whether the connection closes once its replies have been sent. */
   public boolean isClosing() {
-    return halt == Halt.CLOSING;
+    return isClosing;
   }
 
   /** Whether the connection is closing, or the client has closed its side and has probably gone. */
@@ -277,17 +320,36 @@ public final class Session implements LogTags.Source {
     return hasEndedInput || isClosing();
   }
 
-  public void setEndedInput() {
-    hasEndedInput = true;
+  /**
+   * Whether a query for this client is no longer worth its time. A client that has closed its side
+   * may still be reading, so it is given a moment.
+   */
+  public boolean isAbandoned() {
+    return isClosing
+        || (hasEndedInput
+            && Clock.system().monotonicMillis() - endedInputMillis >= HALF_CLOSED_MILLIS);
   }
 
-  /** Lets commands run again; false when the connection is closing. */
-  public boolean resume() {
-    if (halt == Halt.CLOSING) {
+  /** Records that the client has closed its sending side. */
+  public void setEndedInput() {
+    if (!hasEndedInput) {
+      endedInputMillis = Clock.system().monotonicMillis();
+      hasEndedInput = true;
+    }
+  }
+
+  /**
+   * Lets commands run again after a wait, on the client's own thread.
+   *
+   * @param nowMillis when the client begins to be idle, in ms since the epoch
+   * @return false when the connection is closing
+   */
+  public boolean resume(long nowMillis) {
+    if (isClosing) {
       return false;
     }
-    halt = Halt.NONE;
-    waiting.resume();
+    wait = null;
+    activity.setActive(nowMillis);
     replies.resume();
     TrackingState state = tracking;
     if (state != null) {
@@ -298,13 +360,13 @@ public final class Session implements LogTags.Source {
 
   /** Closes the connection once the replies written so far have been sent. */
   public void closeAfterReply() {
-    halt = Halt.CLOSING;
+    isClosing = true;
   }
 
   /** Closes the connection at once, without sending pending replies. Any thread may call it. */
   public void cutOff() {
     cutOff = true;
-    halt = Halt.CLOSING;
+    isClosing = true;
   }
 
   public boolean isCutOff() {
@@ -363,7 +425,7 @@ public final class Session implements LogTags.Source {
    */
   public boolean isPristine() {
     return (restrictions & ~LIMITED) == 0
-        && halt == Halt.NONE
+        && isRunnable()
         && database == 0
         && !resp3
         && modes.isPristine()

@@ -31,6 +31,12 @@ public final class SessionMemory {
   /** The bytes that {@link ClientMemory} currently attributes to this client. */
   final AtomicLong heldBytes = new AtomicLong();
 
+  /** The bytes that the client held when it was evicted. Guarded by this object. */
+  long unfreedBytes;
+
+  /** The size of the commands that have been copied for another thread to run, in bytes. */
+  private volatile long offloadedBytes;
+
   private final Session session;
 
   SessionMemory(Session session) {
@@ -64,5 +70,13 @@ public final class SessionMemory {
   public long queuedBytes() {
     Transaction t = session.transaction();
     return t == null ? 0 : t.memory();
+  }
+
+  long offloadedBytes() {
+    return offloadedBytes;
+  }
+
+  public void setOffloadedBytes(long bytes) {
+    offloadedBytes = bytes;
   }
 }

@@ -103,6 +103,6 @@ public final class Transaction {
    * command does, and may run on stale or loading data only if all of them may.
    */
   public int flagsOfExec(int own) {
-    return (own | flags) & ~lacking;
+    return (own | flags & ~CommandFlags.ALLOW_BUSY) & ~lacking;
   }
 }

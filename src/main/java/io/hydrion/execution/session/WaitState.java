@@ -3,7 +3,6 @@ package io.hydrion.execution.session;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.store.LockWaiter;
 import io.hydrion.store.ShardBusyException;
-import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,7 +23,6 @@ public final class WaitState {
 
   private final Session session;
   private volatile @Nullable LockWaiter lockWaiter;
-  private volatile boolean isDeferred;
 
   /** The number of threads, other than the client's own, that are running a command for it. */
   @GuardedBy("this")
@@ -55,11 +53,6 @@ public final class WaitState {
     return waiter != null;
   }
 
-  /** Whether the client's next command is postponed until the disk tier is ready. */
-  public boolean awaitsDisk() {
-    return hasWaitedForDisk && session.halt() == Session.Halt.POSTPONED;
-  }
-
   /** Whether the client waits for background work. */
   public boolean isServedInBackground() {
     return backgroundThread != null;
@@ -70,6 +63,11 @@ public final class WaitState {
   }
 
   // ---- waiting for a shard
+
+  /** The waiter that holds the client's place among the waiters for shards, or null. */
+  public @Nullable LockWaiter lockWaiter() {
+    return lockWaiter;
+  }
 
   /**
    * Postpones the client's next command, which has missed a lock, and resumes the client when the
@@ -82,22 +80,7 @@ public final class WaitState {
       lockWaiter = current;
       session.restrict(Session.AWAITED_LOCK, true);
     }
-    isDeferred = true;
-    session.setHalt(Session.Halt.POSTPONED);
-    current.whenFree(miss, this::resumeClient);
-  }
-
-  /** Whether the client's next command is postponed until a lock is free. */
-  public boolean awaitsLock() {
-    return isDeferred && session.halt() == Session.Halt.POSTPONED;
-  }
-
-  private void resumeClient() {
-    try {
-      session.output().resume();
-    } catch (RejectedExecutionException e) {
-      // The client's event loop has shut down.
-    }
+    current.whenFree(miss, session.suspend(ClientWait.Reason.LOCK)::resume);
   }
 
   /** Gives up the reservations that the client's command made while it waited for shards. */
@@ -110,21 +93,12 @@ public final class WaitState {
     }
   }
 
-  /**
-   * Whether a command is only waiting for a shard or a thread. Redis would have run it at once, so
-   * it must still run if the client disconnects.
-   */
-  public boolean isDeferred() {
-    return isDeferred && !session.isClosing();
-  }
-
-  /** Marks the client's command as {@linkplain #isDeferred deferred}, until the client resumes. */
-  public void setDeferred() {
-    isDeferred = true;
-  }
-
-  void resume() {
-    isDeferred = false;
+  /** Releases the waiting command of a client that has been closed, unless it is running. */
+  public void cancel() {
+    ClientWait wait = session.currentWait();
+    if (wait != null) {
+      wait.cancel();
+    }
   }
 
   // ---- ownership

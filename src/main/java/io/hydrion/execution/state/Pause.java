@@ -3,10 +3,11 @@ package io.hydrion.execution.state;
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.util.Scheduler;
+import io.hydrion.util.Uninterruptibles;
 import io.hydrion.util.time.Clock;
-import java.util.LinkedHashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Set;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
@@ -29,7 +30,11 @@ public final class Pause {
   private final Clock clock;
   private final Scheduler timers;
   private final ServerFlags serverFlags;
-  private final Set<Session> postponed = new LinkedHashSet<>();
+
+  /** The postponed clients, each with the task that makes it try again. */
+  private final Map<Session, Runnable> postponed = new LinkedHashMap<>();
+
+  private volatile long round;
   private volatile Mode mode = Mode.OFF;
   private volatile long untilMillis;
   private @Nullable Future<?> timer;
@@ -81,12 +86,8 @@ public final class Pause {
   }
 
   private synchronized void endWhenDue() {
-    if (mode == Mode.OFF) {
-      return;
-    }
-    if (clock.millis() >= untilMillis) {
-      end();
-    } else {
+    endIfDue();
+    if (mode != Mode.OFF) {
       schedule();
     }
   }
@@ -100,11 +101,7 @@ public final class Pause {
       timer.cancel(false);
       timer = null;
     }
-    for (Session session : postponed) {
-      session.output().resume();
-    }
-    postponed.clear();
-    notifyAll();
+    tryAgain();
   }
 
   /**
@@ -114,7 +111,7 @@ public final class Pause {
    * @return completes when the thread of each postponed client has resumed it
    */
   public synchronized CompletableFuture<Void> unpause() {
-    List<Session> resumed = List.copyOf(postponed);
+    List<Session> resumed = List.copyOf(postponed.keySet());
     end();
     return CompletableFuture.allOf(
         resumed.stream()
@@ -123,69 +120,67 @@ public final class Pause {
   }
 
   /**
-   * Whether a command with these flags is postponed; if so, the client is resumed when it may run.
+   * Counts how often postponed commands have been told to try again. Read it before finding that a
+   * command must wait, so that the wake-up cannot be missed.
    */
-  public boolean postpones(Session session, int flags) {
-    if (mode() == Mode.OFF) {
-      return false;
-    }
-    synchronized (this) {
-      boolean isHeldBack = holdsBack(flags);
-      if (isHeldBack) {
-        postponed.add(session);
-      }
-      return isHeldBack;
+  public long round() {
+    return round;
+  }
+
+  /**
+   * Runs a task when a client's command should try again, which is at once if the {@link #round} is
+   * over. The task must not block.
+   */
+  public synchronized void postpone(Session session, long inRound, Runnable retry) {
+    if (inRound == round) {
+      postponed.put(session, retry);
+    } else {
+      retry.run();
     }
   }
 
-  /** Postpones a client's command until {@link #tryAgain}, independently of CLIENT PAUSE. */
-  public synchronized void postpone(Session session) {
-    session.setHalt(Session.Halt.POSTPONED);
-    postponed.add(session);
-  }
-
-  /** Lets all postponed clients try again. */
+  /** Lets all postponed commands try again, for example after the handover of a slot. */
   public synchronized void tryAgain() {
-    List<Session> all = List.copyOf(postponed);
+    round++;
+    List<Runnable> all = List.copyOf(postponed.values());
     postponed.clear();
-    all.forEach(session -> session.output().resume());
+    all.forEach(Runnable::run);
+    notifyAll();
   }
 
   /** Whether the current pause postpones commands that have these flags. */
-  public synchronized boolean holdsBack(int flags) {
+  public boolean holdsBack(int flags) {
+    if (mode != Mode.OFF) {
+      endIfDue();
+    }
+    Mode current = mode();
+    return current == Mode.ALL || (current == Mode.WRITES && (flags & CommandFlags.CHANGES) != 0);
+  }
+
+  private synchronized void endIfDue() {
     if (mode != Mode.OFF && clock.millis() >= untilMillis) {
       end();
     }
-    return mode == Mode.ALL
-        || (mode() == Mode.WRITES
-            && (flags & (CommandFlags.WRITE | CommandFlags.MAY_REPLICATE)) != 0);
+  }
+
+  /** Forgets a client that has disconnected. */
+  public synchronized void forget(Session session) {
+    postponed.remove(session);
   }
 
   /**
-   * Removes a client from the set of postponed clients. Returns false if it was not postponed, or
-   * has already been resumed.
-   */
-  public synchronized boolean forget(Session session) {
-    return postponed.remove(session);
-  }
-
-  /**
-   * Blocks until writes are allowed. Must not be called on a shared thread such as an event loop.
+   * Blocks until a {@link #round} is over. Interrupts do not end the wait. Must not be called on a
+   * shared thread such as an event loop.
    *
    * @throws IllegalStateException when the server has been closed
    */
-  public synchronized void awaitWrites() {
-    boolean isInterrupted = false;
-    while (mode() != Mode.OFF && !closed) {
-      try {
-        wait();
-      } catch (InterruptedException e) {
-        isInterrupted = true;
-      }
-    }
-    if (isInterrupted) {
-      Thread.currentThread().interrupt();
-    }
+  public synchronized void awaitNextRound(long inRound) {
+    Uninterruptibles.run(
+        () -> {
+          while (round == inRound && !closed) {
+            wait();
+          }
+        });
     if (closed) {
       throw new IllegalStateException("the server has been closed");
     }

@@ -1,5 +1,7 @@
 package io.hydrion.execution.state;
 
+import static io.hydrion.config.Directives.APPENDFSYNC;
+import static io.hydrion.config.Directives.APPENDONLY;
 import static io.hydrion.config.Directives.CLUSTER_ACKS;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.COMMANDLOG_REPLY_LARGER_THAN;
@@ -16,6 +18,9 @@ import io.hydrion.config.Settings;
 import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.util.time.Clock;
 import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -37,7 +42,7 @@ public final class ServerFlags {
   public static final int MONITORED = 1 << 17;
 
   /** Fewer replicas are connected than min-replicas-to-write demands. */
-  public static final int LACKS_REPLICAS = 1 << 18;
+  public static final int LACKS_REPLICAS = 1 << 29;
 
   /** The dataset is being loaded. */
   public static final int LOADING = 1 << 19;
@@ -69,6 +74,12 @@ public final class ServerFlags {
   /** Commands are charged to rate limits. */
   public static final int RATE_LIMITED = 1 << 28;
 
+  /** The restrictions that a failing disk causes. */
+  public static final int DISK_FAILS = CANNOT_LOG | CANNOT_SAVE;
+
+  /** The restrictions that refuse reads as well as writes. */
+  public static final int UNAVAILABLE = STALE | LOADING | BUSY;
+
   /**
    * If a command log threshold (such as the slow log's) is below this duration or size, each
    * command is timed individually rather than in groups.
@@ -91,6 +102,7 @@ public final class ServerFlags {
   private volatile String busyError = "";
   private volatile long busyPeriods;
   private volatile boolean holdsReplies;
+  private volatile boolean syncsEachWrite;
   private volatile long lagDeadlineNanos = NO_DEADLINE;
   private volatile boolean holdsChanges;
   private volatile boolean holdsAll;
@@ -105,6 +117,7 @@ public final class ServerFlags {
     this.clock = clock;
     this.settings = settings;
     refuseWrites(READ_ONLY, () -> Errors.READ_ONLY);
+    refuseWrites(LACKS_REPLICAS, () -> Errors.NO_REPLICAS);
   }
 
   /**
@@ -114,7 +127,8 @@ public final class ServerFlags {
   public void listenToSettings() {
     settings.addListener(this::updateNotifiedClasses, NOTIFY_KEYSPACE_EVENTS);
     settings.addListener(() -> tracksLatency = settings.get(LATENCY_TRACKING), LATENCY_TRACKING);
-    settings.addListener(this::updateHolding, MIN_REPLICAS_SYNC, CLUSTER_ACKS);
+    settings.addListener(
+        this::updateHolding, MIN_REPLICAS_SYNC, CLUSTER_ACKS, APPENDONLY, APPENDFSYNC);
     settings.addListener(() -> restrict(IMPORTING, settings.get(IMPORT_MODE)), IMPORT_MODE);
     settings.addListener(
         this::updateTiming,
@@ -134,9 +148,9 @@ public final class ServerFlags {
 
   /**
    * Whether commands take the longer path, which has hooks for clusters, replicas, synchronous
-   * replication, named stores and client-side caching. All of these can be turned on while the
-   * server runs, so a server starts on the plain path, and leaves it for good when it first uses
-   * one.
+   * replication and logging, named stores and client-side caching. All of these can be turned on
+   * while the server runs, so a server starts on the plain path, and leaves it for good when it
+   * first uses one.
    */
   public boolean hasCommandHooks() {
     return hasCommandHooks;
@@ -189,17 +203,39 @@ public final class ServerFlags {
     restrict(BUSY, error != null);
   }
 
-  /** The error reply to writes under the current restrictions; null when they are allowed. */
-  public @Nullable String writeError() {
-    return writeError(-1);
+  /**
+   * Decides whether the server may run a command now. This is the one rule for clients, scripts,
+   * the embedding application and the event store; a {@link Pause} postpones commands instead.
+   *
+   * @param commandFlags the {@link CommandFlags} of the call
+   * @param waived the bits of {@link #restrictions} that do not apply to the caller
+   * @return the error reply, or null if the command may run
+   */
+  public @Nullable String refusal(int commandFlags, int waived) {
+    int active = restrictions & ~waived;
+    if (active == 0) {
+      return null;
+    }
+    String error = (commandFlags & CommandFlags.WRITE) != 0 ? writeError(active) : null;
+    if (error != null) {
+      return error;
+    } else if ((active & STALE) != 0 && (commandFlags & CommandFlags.STALE) == 0) {
+      return Errors.STALE;
+    } else if ((active & LOADING) != 0 && (commandFlags & CommandFlags.LOADING) == 0) {
+      return Errors.LOADING;
+    }
+    return (active & BUSY) != 0 && (commandFlags & CommandFlags.ALLOW_BUSY) == 0 ? busyError : null;
   }
 
   /**
-   * Like {@link #writeError()}, but ignores append log and snapshot failures, so that writes that
-   * free space can run on a full disk.
+   * Like {@link #refusal(int, int)}, for a call of a command. While the disk fails, a command that
+   * frees space may still write, and a health check fails.
    */
-  public @Nullable String freeingError() {
-    return writeError(~(CANNOT_LOG | CANNOT_SAVE));
+  public @Nullable String refusal(CommandSpec command, int callFlags, int waived) {
+    String error = command.has(CommandTrait.HEALTH_CHECK) ? writeError(DISK_FAILS & ~waived) : null;
+    return error != null
+        ? error
+        : refusal(callFlags, command.has(CommandTrait.FREES_DISK) ? waived | DISK_FAILS : waived);
   }
 
   /**
@@ -207,7 +243,7 @@ public final class ServerFlags {
    * there is none.
    */
   public @Nullable String diskError() {
-    return writeError(CANNOT_LOG | CANNOT_SAVE);
+    return writeError(DISK_FAILS);
   }
 
   private @Nullable String writeError(int among) {
@@ -262,10 +298,20 @@ public final class ServerFlags {
     holdsChanges = settings.get(MIN_REPLICAS_SYNC) > 0;
     holdsAll = settings.get(CLUSTER_ENABLED) && settings.get(CLUSTER_ACKS).equals("in-sync");
     boolean holds = holdsChanges || holdsAll || isHoldingForClients;
-    if (holds) {
+    boolean syncs = settings.get(APPENDONLY) && settings.get(APPENDFSYNC).equals("always");
+    if (holds || syncs) {
       enableCommandHooks();
     }
     holdsReplies = holds;
+    syncsEachWrite = syncs;
+  }
+
+  /**
+   * Whether a reply that depends on data waits until the append log has all earlier writes. Reads
+   * go on without waiting once the log has failed, since writes are refused then.
+   */
+  public boolean readsAwaitLog() {
+    return syncsEachWrite && (restrictions & CANNOT_LOG) == 0;
   }
 
   /**

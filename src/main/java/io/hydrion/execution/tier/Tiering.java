@@ -7,6 +7,7 @@ import io.hydrion.execution.StoreRules;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.expiry.ActiveExpiry;
+import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.Session;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.ColdKeys;
@@ -136,7 +137,7 @@ public final class Tiering implements AutoCloseable {
   public void postpone(Session session, List<StoreRules.Wanted> keys) {
     NamedStore store = stores.of(session.database());
     session.waiting().hasWaitedForDisk = true;
-    session.setHalt(Session.Halt.POSTPONED);
+    ClientWait wait = session.suspend(ClientWait.Reason.DISK);
     threads.execute(
         () ->
             attempt(
@@ -148,7 +149,7 @@ public final class Tiering implements AutoCloseable {
                   }
                   StoreRules.Wanted.prefetch(context, keys, left);
                 },
-                session.output()::resume));
+                wait::resume));
   }
 
   /**

@@ -202,10 +202,8 @@ public final class Tracker implements TrackingState {
    * @param command the top-level command rather than the subcommand, or null if unknown
    */
   public void endCommand(MessageSender sender, @Nullable CommandSpec command) {
-    isCachingUsed =
-        session.halt() != Session.Halt.POSTPONED
-            && (command == null || !command.name().equals("client"));
-    if (session.halt() != Session.Halt.BLOCKED) {
+    isCachingUsed = !session.isPostponed() && (command == null || !command.name().equals("client"));
+    if (!session.awaitsReply()) {
       release();
       drainTo(sender);
     }

@@ -617,6 +617,12 @@ public final class Journal {
     return logPosition.get();
   }
 
+  /** Returns an append log position that covers all records so far, or 0 without a log. */
+  public long logPosition() {
+    flush();
+    return logPosition.get();
+  }
+
   /**
    * Delivers all staged records, so that the journal's readers and the append log are up to date.
    */

@@ -8,6 +8,7 @@ import org.jspecify.annotations.Nullable;
 public final class User {
   private final String name;
   private volatile AclRules rules;
+  private volatile @Nullable User snapshot;
 
   /**
    * The bytes that this user contributes to {@link Users#memory}. Guarded by the lock of {@link
@@ -18,6 +19,17 @@ public final class User {
   User(String name, AclRules rules) {
     this.name = name;
     this.rules = rules;
+  }
+
+  /** Returns a copy of this user that keeps the current permissions. */
+  public User snapshot() {
+    User last = snapshot;
+    AclRules current = rules;
+    if (last == null || last.rules != current) {
+      last = new User(name, current);
+      snapshot = last;
+    }
+    return last;
   }
 
   /** The name, with one character per byte. */
@@ -31,6 +43,7 @@ public final class User {
 
   void setRules(AclRules value) {
     rules = value;
+    snapshot = null;
   }
 
   /** Whether some command, key, channel or database is refused. */

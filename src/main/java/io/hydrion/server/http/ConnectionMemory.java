@@ -304,6 +304,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
 
   /** Closes the body readers and stops memory accounting once the connection has closed. */
   void release() {
+    assert socket.executor().inEventLoop();
     List.copyOf(readers.values()).forEach(BodySink::close);
     clients.forget(account);
   }
@@ -315,6 +316,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
    * HTTP/1, until {@link #idle}.
    */
   void serving(HttpServerRequest request) {
+    assert socket.executor().inEventLoop();
     // Count the URI four times, because the router also keeps decoded and split copies of its path
     // and query.
     long bytes = REQUEST_BYTES + 4L * (request.uri() == null ? 0 : request.uri().length());
@@ -439,6 +441,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
   }
 
   void report() {
+    assert socket.executor().inEventLoop();
     ChannelOutboundBuffer unsent = socket.channel().unsafe().outboundBuffer();
     if (unsent == null) {
       // The channel is closed. Keep the last reported memory usage, because its buffers are not

@@ -16,6 +16,7 @@ import io.hydrion.security.audit.Actor;
 import io.hydrion.security.audit.LogTags;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
+import io.hydrion.util.ThreadConfinement;
 import io.hydrion.util.io.OsErrors;
 import io.netty.buffer.Unpooled;
 import io.vertx.core.Future;
@@ -46,6 +47,7 @@ public final class Exchange {
   private static final int PIECE_BYTES = 256 * 1024;
 
   private final RoutingContext context;
+  private final ThreadConfinement confinement = new ThreadConfinement();
   private final HttpClientConnection connection;
   private final ClientMemory clientMemory;
   private final LocalConnection session;
@@ -398,6 +400,7 @@ public final class Exchange {
       @Nullable Throwable failure,
       boolean isConverted,
       Consumer<OutputBuffer> then) {
+    assert confinement.holds();
     isRunning = false;
     if (context.response().closed()) {
       return;
@@ -496,6 +499,7 @@ public final class Exchange {
 
   /** Sends bytes, which count as the client's memory until they have been sent. */
   public void send(Buffer bytes, Function<Buffer, Future<Void>> sender) {
+    assert confinement.holds();
     send(bytes, bytes.length(), sender);
   }
 
@@ -504,6 +508,7 @@ public final class Exchange {
    * sent.
    */
   public void send(OutputBuffer bytes, Function<Buffer, Future<Void>> sender) {
+    assert confinement.holds();
     send(bytes.toBuffer(), bytesWhileUnsent(bytes), all -> bytes.sendWith(sender));
   }
 
@@ -516,6 +521,7 @@ public final class Exchange {
   }
 
   private void send(Buffer bytes, int length, Function<Buffer, Future<Void>> sender) {
+    assert confinement.holds();
     ConnectionMemory memory = connection.memory();
     endAdmission();
     holdInput(-inputBytes);

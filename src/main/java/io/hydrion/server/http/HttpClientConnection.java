@@ -14,6 +14,7 @@ import io.hydrion.security.tls.TlsPeer;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
 import io.hydrion.server.LoopWorkers;
+import io.hydrion.util.ThreadConfinement;
 import io.hydrion.util.io.Addresses;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
@@ -64,6 +65,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   private static final long ANSWER_CHECK_MILLIS = 10;
 
   private final Backend backend;
+  private final ThreadConfinement confinement = new ThreadConfinement();
   private final LoopWorkers workers;
 
   /** The open connections of the HTTP port. Closed connections are removed automatically. */
@@ -225,11 +227,11 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   private void closeWhenAnswered(ChannelHandlerContext ctx, long begunBefore) {
     boolean isIdle =
         deferred == null && ctx.channel().isWritable() && (requests == 0 || waitingSinceNanos != 0);
-    Session.Halt halt =
-        current == null || current.session().waiting().awaitsDisk()
-            ? Session.Halt.NONE
-            : current.session().halt();
-    if (isEndless || halt == Session.Halt.BLOCKED || halt == Session.Halt.POSTPONED) {
+    Session session = current == null ? null : current.session();
+    if (session != null) {
+      session.setEndedInput();
+    }
+    if (isEndless || (session != null && session.isSuspended() && !session.isDeferred())) {
       ctx.close();
     } else if (isIdle && begun == begunBefore) {
       ctx.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(sent -> ctx.channel().close());
@@ -314,6 +316,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
    * cannot pile up. HTTP/2 limits the number of requests itself.
    */
   void serve(HttpServerRequest request, Handler<HttpServerRequest> router) {
+    assert confinement.holds();
     Channel socket = requireNonNull(channel);
     if (memory().isCutOff()) {
       return;
@@ -336,6 +339,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
 
   /** Records the start of a request. Must be paired with {@link #end}. */
   void begin(HttpVersion version) {
+    assert confinement.holds();
     requests++;
     begun++;
     hasRequests = true;
@@ -368,6 +372,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
 
   /** Records that a request has been answered or abandoned. */
   void end(HttpServerRequest request) {
+    assert confinement.holds();
     if (--requests == 0) {
       memory().idle(request);
       hasRequests = false;
@@ -452,6 +457,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
 
   /** Releases a session obtained from {@link #acquire}. */
   void release(LocalConnection session, boolean isReusable) {
+    assert confinement.holds();
     if (current == session) {
       current = null;
     }

@@ -1,10 +1,13 @@
 package io.hydrion.server.resp;
 
+import io.netty.channel.IoEvent;
 import io.netty.channel.IoHandle;
 import io.netty.channel.IoHandler;
 import io.netty.channel.IoHandlerContext;
 import io.netty.channel.IoRegistration;
 import io.netty.channel.epoll.EpollIoHandle;
+import io.netty.channel.nio.NioIoHandle;
+import java.nio.channels.SelectableChannel;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,10 +42,43 @@ final class BatchingIoHandler implements IoHandler {
 
   @Override
   public IoRegistration register(IoHandle handle) throws Exception {
-    return transport.register(
-        context != null && handle instanceof EpollIoHandle epoll
-            ? new DirectSocket(epoll, context)
-            : handle);
+    if (context != null && handle instanceof EpollIoHandle epoll) {
+      return transport.register(new DirectSocket(epoll, context));
+    } else if (context != null && handle instanceof NioIoHandle nio) {
+      return transport.register(new NioSocket(nio, context));
+    }
+    return transport.register(handle);
+  }
+
+  /** Passes on the events of an NIO channel when {@link LoopContext#mayServe} allows it. */
+  @SuppressWarnings("try") // close() declares what Netty's interface does
+  private record NioSocket(NioIoHandle channel, LoopContext loop) implements NioIoHandle {
+    @Override
+    public void handle(IoRegistration registration, IoEvent event) {
+      if (loop.mayServe()) {
+        channel.handle(registration, event);
+      }
+    }
+
+    @Override
+    public SelectableChannel selectableChannel() {
+      return channel.selectableChannel();
+    }
+
+    @Override
+    public void registered() {
+      channel.registered();
+    }
+
+    @Override
+    public void unregistered() {
+      channel.unregistered();
+    }
+
+    @Override
+    public void close() throws Exception {
+      channel.close();
+    }
   }
 
   @Override

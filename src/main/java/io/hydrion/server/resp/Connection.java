@@ -10,7 +10,6 @@ import io.hydrion.cluster.ReplicationGroup;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.dispatch.InputBatch;
-import io.hydrion.execution.session.ClusterState;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.protocol.RespWriter;
@@ -51,10 +50,9 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
   private static final Logger LOG = LoggerFactory.getLogger(Connection.class);
 
   /**
-   * The server stops reading from a blocked or paused client once this many bytes of its input are
-   * waiting.
+   * The server stops reading from a suspended client once this many bytes of its input are waiting.
    */
-  private static final int HALTED_MAX = 64 * 1024;
+  private static final int SUSPENDED_MAX = 64 * 1024;
 
   private final Backend backend;
   private LoopContext loop;
@@ -177,6 +175,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
 
   /** Ends the session of a closed socket, unless one of its commands is still deferred. */
   void endIfInactive() {
+    assert channel.eventLoop().inEventLoop();
     if (!isDraining) {
       return;
     }
@@ -184,10 +183,10 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
     // once the replies get large: that node disconnects precisely to cancel them when its own
     // client is gone.
     boolean isNode = session.peer() == Session.Peer.NODE;
-    while (unfinished && session.halt() == Session.Halt.NONE && !(isNode && output.isBatchFull())) {
+    while (unfinished && session.isRunnable() && !(isNode && output.isBatchFull())) {
       runBatch(); // process the input received before the disconnect
     }
-    if (isNode || !session.waiting().isDeferred()) {
+    if (isNode || !session.isDeferred()) {
       isDraining = false;
       end();
     }
@@ -245,30 +244,14 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
    * as many replies as possible.
    */
   void closeIfEnded() {
+    assert channel.eventLoop().inEventLoop();
     if (ended && !unfinished) {
       output.writeMessages();
       output.flush();
-      if (!output.isHeld()
-          && !output.isExpecting()
-          && !awaitsOtherNode()
-          && !session.waiting().awaitsDisk()
-          && !session.waiting().isDeferred()) {
+      if (!output.isHeld() && !output.isExpecting() && !session.isDeferred()) {
         channel.close();
       }
     }
-  }
-
-  /**
-   * Whether the remaining input is waiting for non-blocking commands that were forwarded to another
-   * node.
-   */
-  private boolean awaitsOtherNode() {
-    ClusterState.Forwarding forwarding = session.cluster().forwarding();
-    return (session.halt() == Session.Halt.BLOCKED || session.halt() == Session.Halt.POSTPONED)
-        && session.waiting().waiter() == null
-        && !session.waiting().isServedInBackground()
-        && forwarding != null
-        && !forwarding.isBlocked();
   }
 
   @Override
@@ -305,6 +288,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
 
   /** Takes a read, whose buffer still belongs to the caller. */
   void receive(ByteBuf in) {
+    assert channel.eventLoop().inEventLoop();
     int n = in.readableBytes();
     loop.worker.stats().netInputBytes += n;
     session.activity().inputBytes += n;
@@ -321,7 +305,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
 
   /** Whether the client's next byte begins a command that can run at once. */
   private boolean isBetweenCommands() {
-    return (isInputIdle || input.length() == 0) && session.halt() == Session.Halt.NONE;
+    return (isInputIdle || input.length() == 0) && session.isRunnable();
   }
 
   private void addToBatch(ByteBuf in, int n) {
@@ -337,11 +321,12 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
 
   @Override
   public void runInput(byte[] bytes, int from, int to) {
+    assert channel.eventLoop().inEventLoop();
     loop.sendIfManyWait();
     isBatched = false;
     try {
-      // An earlier command of the batch, such as CLIENT KILL, may have halted this client.
-      int end = session.halt() == Session.Halt.NONE ? run(bytes, from, to) : from;
+      // An earlier command of the batch, such as CLIENT KILL, may have closed this client.
+      int end = session.isRunnable() ? run(bytes, from, to) : from;
       if (end == to && isInputIdle && hasKeptNothing()) {
         output.requestFlush();
         return;
@@ -367,7 +352,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
    */
   private boolean hasKeptNothing() {
     CommandSpec command = session.activity().lastCommand();
-    return session.halt() == Session.Halt.NONE
+    return session.isRunnable()
         && !session.isInTransaction()
         && loop.worker.batch().count() == 1
         && loop.worker.commandsInBatch() == 1
@@ -384,6 +369,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
    * Appends a read to the input that is already waiting, and runs the commands that it completes.
    */
   private void addToQueryBuffer(ByteBuf in, int n) {
+    output.markActive();
     boolean isInArgument = input.isInArgument();
     if (isInArgument) {
       input.fillArgument(in);
@@ -429,6 +415,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
 
   /** Runs the commands left over from the previous event loop cycle. */
   void continueBatch() {
+    assert channel.eventLoop().inEventLoop();
     if (!unfinished || session.isClosing() || stall()) {
       return;
     }
@@ -445,8 +432,8 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
 
   private void readOn() {
     if (!unfinished && !ended && !stalled && !isMoving && !input.isWaiting()) {
-      boolean waits = session.halt() != Session.Halt.NONE;
-      channel.config().setAutoRead(!waits || input.length() <= HALTED_MAX);
+      boolean waits = !session.isRunnable();
+      channel.config().setAutoRead(!waits || input.length() <= SUSPENDED_MAX);
     }
   }
 
@@ -464,7 +451,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
 
   private void runBatch() {
     unfinished = false;
-    if (session.halt() == Session.Halt.NONE && input.length() > 0) {
+    if (session.isRunnable() && input.length() > 0) {
       input.consume(run(input.array(), input.from(), input.to()));
     }
   }
@@ -490,7 +477,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
     if (session.isClosing()) {
       output.finish();
     }
-    unfinished = worker.isTimeSliceOver() && consumed < to && session.halt() == Session.Halt.NONE;
+    unfinished = worker.isTimeSliceOver() && consumed < to && session.isRunnable();
     return consumed;
   }
 
@@ -500,6 +487,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
   }
 
   void resumeStalled() {
+    assert channel.eventLoop().inEventLoop();
     if (stalled) {
       stalled = false;
       if (unfinished) {
@@ -518,6 +506,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
       output.execute(this::resumeStalled);
     }
     if (channel.isWritable()) {
+      output.markActive();
       output.onWritable();
     }
   }
@@ -530,7 +519,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
       backend.context().sessions().countClosedForInput();
       session.cutOff();
       channel.close();
-    } else if (session.halt() != Session.Halt.NONE && waiting > HALTED_MAX) {
+    } else if (!session.isRunnable() && waiting > SUSPENDED_MAX) {
       channel.config().setAutoRead(false);
     }
   }
@@ -558,8 +547,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
   }
 
   private void moveNow(LoopContext next) {
-    boolean isIdle =
-        !unfinished && !stalled && !input.isWaiting() && session.halt() == Session.Halt.NONE;
+    boolean isIdle = !unfinished && !stalled && !input.isWaiting() && session.isRunnable();
     if (!isIdle
         || !channel.isRegistered()
         || session.peer() == Session.Peer.REPLICA
@@ -587,6 +575,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
 
   /** Closes the connection immediately. Must be called on the connection's event loop. */
   void closeNow() {
+    assert channel.eventLoop().inEventLoop();
     session.closeAfterReply();
     channel.close();
     if (isDraining) {
@@ -598,8 +587,9 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
     return session;
   }
 
-  /** Runs the buffered commands of a client that is no longer blocked or paused. */
+  /** Runs the buffered commands of a client that is no longer suspended. */
   void resume() {
+    assert channel.eventLoop().inEventLoop();
     if (isDraining) {
       runBatch();
       endIfInactive();
@@ -607,10 +597,15 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
     }
     runPending();
     output.flush();
-    if (session.halt() == Session.Halt.NONE) {
+    if (session.isRunnable()) {
       readOn();
     }
     closeIfEnded();
+  }
+
+  /** Whether the server, and not the client, is why its input is not being run. */
+  boolean isHeldUp() {
+    return unfinished || stalled || input.isWaiting();
   }
 
   boolean isEncrypted() {

@@ -5,6 +5,7 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.OutputBufferLimiter;
 import io.hydrion.execution.session.PendingReplies;
+import io.hydrion.execution.session.ReplyBarrier;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.execution.session.TrackingState;
@@ -96,6 +97,10 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   private final Connection connection;
   private final Session session;
   private long batchReplyBytes;
+
+  /** How many bytes the socket had taken at the last {@link #checkProgress}. */
+  private long checkedSentBytes;
+
   private final MessageQueue messages = new MessageQueue();
 
   /** Most clients never get a message, and this saves their requests a look at the queue. */
@@ -181,6 +186,11 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     return connection.isEncrypted();
   }
 
+  /** Restarts the time after which the client counts as idle. */
+  void markActive() {
+    session.activity().setActive(backend.context().clock().millis());
+  }
+
   /** Must be called before each batch of the client's commands. */
   void beginBatch() {
     batchReplyBytes = 0;
@@ -217,6 +227,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   /** Discards all unsent output after the channel has closed. */
   void clear() {
+    assert channel.eventLoop().inEventLoop();
     writeMessages();
     if (order != null) {
       order.clear();
@@ -281,9 +292,8 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
       refuseReply(Bytes.copy(bytes, 0, length));
       return;
     }
-    awaitsCommit |= loop.worker.appender().takeAwaitsStaged();
-    awaited = Math.max(awaited, loop.worker.appender().takePosition());
-    PendingReplies pending = loop.worker.takePendingReplies();
+    awaitsCommit |= loop.worker.appender().takeAwaitsLog();
+    PendingReplies pending = loop.worker.takeBarrier().replicas();
     if (pending != null || !tryStage(bytes, length)) {
       ByteBuf buffer = channel.alloc().directBuffer(length);
       write(buffer.writeBytes(bytes, 0, length), channel.voidPromise(), pending);
@@ -401,6 +411,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   }
 
   private void confirm(long offset, boolean isConfirmed) {
+    assert channel.eventLoop().inEventLoop();
     ReplyQueue current = order;
     ReplicationGroup group = isConfirmed ? null : backend.group().get();
     if (group != null && group.cutsOffUnconfirmed(session)) {
@@ -408,6 +419,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     }
     if (current != null && channel.isActive()) {
       if (current.confirm(offset, isConfirmed, this::writeNow)) {
+        markActive();
         flushLater();
         connection.resumeStalled();
       } else {
@@ -440,6 +452,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   }
 
   private void enqueue(ByteBuf buffer, ChannelPromise promise) {
+    assert channel.eventLoop().inEventLoop();
     enqueueStaged();
     countOutput(buffer.readableBytes());
     hasEnqueued = true;
@@ -462,6 +475,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   @Override
   public @Nullable Slot reserve() {
+    assert channel.eventLoop().inEventLoop();
     ReplyQueue current = order();
     if (current.isFull()) {
       return null;
@@ -481,9 +495,11 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   /** Sends a reply that has come from another node, and those that had to wait for it. */
   private void fill(ReplyQueue.Item item, OwnedBytes reply) {
+    assert channel.eventLoop().inEventLoop();
     ReplyQueue current = order;
     if (current != null && channel.isActive()) {
       current.fill(item, wrap(reply), this::writeNow);
+      markActive();
       flushLater();
       if (current.isEmpty()) {
         connection.closeIfEnded();
@@ -542,12 +558,13 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   }
 
   private void sendOrHold() {
+    assert channel.eventLoop().inEventLoop();
     if (session.isCutOff()) {
       stagedBytes = 0;
       return; // the client is about to be closed and gets no more output
     }
     if (awaitsCommit) {
-      awaited = Math.max(awaited, loop.worker.appender().commit());
+      awaited = Math.max(awaited, loop.worker.appender().position());
       awaitsCommit = false;
     }
     if (order != null && order.isHeld()) {
@@ -608,6 +625,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   void flushHeld() {
     flush();
     if (!isHeld()) {
+      markActive();
       connection.resumeStalled();
     }
   }
@@ -632,8 +650,30 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   /**
    * Closes the client if its unsent replies exceed the client-output-buffer-limit for its class.
    */
-  void checkOutput() {
+  private void checkOutput() {
     checkOutput(pendingBytes());
+  }
+
+  /**
+   * Checks a client with unsent replies, once a second. One that keeps reading them is not idle.
+   */
+  void checkProgress() {
+    assert channel.eventLoop().inEventLoop();
+    ChannelOutboundBuffer buffer = channel.unsafe().outboundBuffer();
+    long sent =
+        session.activity().outputBytes
+            - enqueuedBytes()
+            + (buffer == null ? 0 : buffer.currentProgress());
+    if (sent != checkedSentBytes) {
+      checkedSentBytes = sent;
+      markActive();
+    }
+    checkOutput();
+  }
+
+  @Override
+  public boolean isBusy() {
+    return isHeld() || isExpecting() || connection.isHeldUp();
   }
 
   private void checkOutput(long bytes) {
@@ -702,17 +742,17 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     if (tracking != null) {
       tracking.beforeMessage();
     }
-    send(new Message(bytes, wanted, 0, null, null));
+    send(new Message(bytes, wanted, ReplyBarrier.NONE, null));
   }
 
   @Override
   public void send(byte[] bytes, BooleanSupplier wanted, Runnable sent) {
-    send(new Message(OwnedBytes.wrap(bytes), wanted, 0, null, sent));
+    send(new Message(OwnedBytes.wrap(bytes), wanted, ReplyBarrier.NONE, sent));
   }
 
   @Override
-  public void reply(OwnedBytes bytes, long position, @Nullable PendingReplies pending) {
-    send(new Message(bytes, () -> true, position, pending, null));
+  public void reply(OwnedBytes bytes, ReplyBarrier barrier) {
+    send(new Message(bytes, () -> true, barrier, null));
   }
 
   private void send(Message message) {
@@ -771,8 +811,8 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
         messages.remove().release();
         continue;
       }
-      awaited = Math.max(awaited, message.position());
-      boolean isPlain = message.sent() == null && message.pendingReplies() == null;
+      awaited = Math.max(awaited, message.barrier().logPosition());
+      boolean isPlain = message.sent() == null && message.barrier().replicas() == null;
       if (batch != null && (!isPlain || length > batch.writableBytes())) {
         write(batch, channel.voidPromise());
         batch = null;
@@ -809,7 +849,8 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
         batch.writeBytes(bytes.array(), 0, length);
         bytes.release();
       } else {
-        write(wrap(bytes).skipBytes(written), promise(message.sent()), message.pendingReplies());
+        write(
+            wrap(bytes).skipBytes(written), promise(message.sent()), message.barrier().replicas());
       }
     }
     if (batch != null) {
@@ -866,7 +907,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   public void resume() {
     execute(
         () -> {
-          if (session.resume()) {
+          if (session.resume(backend.context().clock().millis())) {
             connection.resume();
           } else if (session.isClosing()) {
             // A command on another thread has decided to close this client.

@@ -96,6 +96,7 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
    * Performs the next step of connecting to the primary, and reschedules itself until connected.
    */
   private void poll() {
+    assert client.eventLoop().inEventLoop();
     if (primary != null
         || !client.isActive()
         || session.isClosing()
@@ -139,6 +140,7 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
   }
 
   private void serveHere() {
+    assert client.eventLoop().inEventLoop();
     ChannelHandlerContext ctx = client.pipeline().context(this);
     session.cluster().setRelayed(false);
     readClient(true);
@@ -191,6 +193,7 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
   }
 
   private void connect(ReplicationGroup group, Channel channel, byte[] reply) {
+    assert client.eventLoop().inEventLoop();
     login = null;
     primary = channel;
     session.cluster().setRelayTarget(loginNode);
@@ -216,6 +219,7 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
    * Netty would fail.
    */
   private void readClient(boolean reads) {
+    assert client.eventLoop().inEventLoop();
     client.config().setAutoRead(reads && !hasEndedInput);
   }
 

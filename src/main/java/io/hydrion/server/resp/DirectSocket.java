@@ -36,6 +36,9 @@ final class DirectSocket implements EpollIoHandle {
 
   @Override
   public void handle(IoRegistration registration, IoEvent event) {
+    if (!loop.mayServe()) {
+      return;
+    }
     Connection connection = reader;
     // The descriptor of a closed socket may already belong to another client.
     boolean isReadable = ((EpollIoEvent) event).ops().equals(EpollIoOps.EPOLLIN) && socket.isOpen();

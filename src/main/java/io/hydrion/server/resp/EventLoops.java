@@ -11,6 +11,7 @@ import io.netty.util.concurrent.DefaultThreadFactory;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.UnaryOperator;
 
 /**
  * The event loops of the RESP port, which take new connections round-robin. Thread-safe.
@@ -21,12 +22,21 @@ import java.util.concurrent.atomic.AtomicInteger;
 final class EventLoops extends ClosingEventLoopGroup {
   private final List<EventLoop> localLoops = new ArrayList<>();
   private final AtomicInteger localConnections = new AtomicInteger();
+  private final UnaryOperator<EventLoop> substitute;
 
   /**
    * @param localThreads how many of the threads serve clients on this machine
+   * @param substitute returns the loop that takes a new connection in place of the one whose turn
+   *     it is
    */
-  EventLoops(int threads, int localThreads, String name, IoHandlerFactory handlers) {
+  EventLoops(
+      int threads,
+      int localThreads,
+      String name,
+      IoHandlerFactory handlers,
+      UnaryOperator<EventLoop> substitute) {
     super(threads, NonBlockingThreads.factory(new DefaultThreadFactory(name)), handlers);
+    this.substitute = substitute;
     forEach(
         loop -> {
           if (localLoops.size() < localThreads) {
@@ -37,11 +47,11 @@ final class EventLoops extends ClosingEventLoopGroup {
 
   @Override
   public ChannelFuture register(Channel channel) {
-    if (!isLocalClient(channel)) {
-      return super.register(channel);
-    }
-    int index = Math.floorMod(localConnections.getAndIncrement(), localLoops.size());
-    return localLoops.get(index).register(channel);
+    EventLoop loop =
+        isLocalClient(channel)
+            ? localLoops.get(Math.floorMod(localConnections.getAndIncrement(), localLoops.size()))
+            : next();
+    return substitute.apply(loop).register(channel);
   }
 
   private static boolean isLocalClient(Channel channel) {

@@ -136,6 +136,7 @@ final class LinkPool {
 
   /** Forwards commands, preserving their order with the same client's earlier commands. */
   void send(Commands commands) {
+    assert loop.inEventLoop();
     Borrower client = borrowers.computeIfAbsent(commands.caller.output(), Borrower::new);
     client.unsent.add(commands);
     Batch batch = client.batch;
@@ -225,6 +226,7 @@ final class LinkPool {
       Batch batch,
       Consumer<@Nullable OwnedBytes> then,
       @Nullable OwnedBytes reply) {
+    assert loop.inEventLoop();
     List<Commands> failed = List.of();
     if (--client.unanswered == 0) {
       client.batch = null;
@@ -312,6 +314,7 @@ final class LinkPool {
   }
 
   private void fail(Borrower client) {
+    assert loop.inEventLoop();
     remove(client).forEach(each -> each.then.accept(NOT_SENT));
   }
 
@@ -320,6 +323,7 @@ final class LinkPool {
    * awaited.
    */
   void forget(ClientOutput output) {
+    assert loop.inEventLoop();
     Borrower client = borrowers.remove(output);
     if (client == null) {
       return;

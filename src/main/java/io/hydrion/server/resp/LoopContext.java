@@ -4,6 +4,7 @@ import io.hydrion.durability.AppendLogService;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.dispatch.InputBatch;
 import io.hydrion.execution.metrics.WorkerStats;
+import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.persistence.log.LogFailure;
 import io.hydrion.persistence.log.LogWaiter;
 import io.hydrion.util.time.Clock;
@@ -94,6 +95,10 @@ final class LoopContext {
 
   private final AppendLogService durability;
   private final Clock clock;
+  private final ClientMemory clientMemory;
+
+  /** Whether the loop has served a socket in this cycle. */
+  private boolean hasServed;
 
   /**
    * The worker's cumulative command execution time, in nanoseconds, at the end of the previous
@@ -109,6 +114,7 @@ final class LoopContext {
       Supplier<LoopContext> replication,
       AppendLogService durability,
       Clock clock) {
+    clientMemory = worker.context().clientMemory();
     this.eventLoop = eventLoop;
     this.replication = replication;
     this.worker = worker;
@@ -120,6 +126,19 @@ final class LoopContext {
 
   void beginPolling() {
     isPolling = true;
+    hasServed = false;
+  }
+
+  /**
+   * Whether to serve a ready socket in this cycle. This is the backpressure on requests: while
+   * evicted clients hold the memory, a cycle serves only one socket, and then runs the tasks that
+   * close them. The other sockets are reported again.
+   */
+  boolean mayServe() {
+    assert eventLoop.inEventLoop();
+    boolean isFirst = !hasServed;
+    hasServed = true;
+    return isFirst || !clientMemory.isBacklogged();
   }
 
   /** Whether input may stay in the batch, because {@link #endPolling} will run it. */
@@ -145,6 +164,7 @@ final class LoopContext {
    * client process, and the rest find it awake.
    */
   void sendLater(ConnectionOutput connection) {
+    assert eventLoop.inEventLoop();
     if (!isPolling && unsent.isEmpty()) {
       connection.execute(this::sendAll);
     }
@@ -189,6 +209,7 @@ final class LoopContext {
    */
   boolean isAcknowledged(
       ConnectionOutput connection, long position, ScheduledExecutorService loop) {
+    assert eventLoop.inEventLoop();
     if (durability.isAcknowledged(position)) {
       return true;
     }
@@ -257,6 +278,7 @@ final class LoopContext {
   }
 
   private void forHeld(Consumer<ConnectionOutput> action) {
+    assert eventLoop.inEventLoop();
     awaits = false;
     Set<ConnectionOutput> connections = held;
     held = new LinkedHashSet<>();
@@ -265,6 +287,7 @@ final class LoopContext {
 
   /** Queues a connection to run its remaining commands in the next event loop cycle. */
   void continueLater(Connection connection, ScheduledExecutorService loop) {
+    assert eventLoop.inEventLoop();
     unfinished.add(connection);
     if (!isContinuing) {
       isContinuing = true;
@@ -302,6 +325,7 @@ final class LoopContext {
 
   /** Closes the connections queued by {@link #orderClose}. */
   void closeOrdered() {
+    assert eventLoop.inEventLoop();
     for (Connection connection; (connection = closing.poll()) != null; ) {
       connection.closeNow();
     }

@@ -1,6 +1,6 @@
 package io.hydrion.server.resp;
 
-import io.hydrion.execution.session.PendingReplies;
+import io.hydrion.execution.session.ReplyBarrier;
 import io.hydrion.memory.OwnedBytes;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
@@ -25,15 +25,11 @@ final class MessageQueue {
   private static final int WAITING_MAX = 256;
 
   /**
-   * A queued message, with a check of whether it is still wanted at sending time, and the append
-   * log position and replica confirmations that it waits for.
+   * A queued message, with a check of whether it is still wanted at sending time, and what it waits
+   * for.
    */
   record Message(
-      OwnedBytes bytes,
-      BooleanSupplier wanted,
-      long position,
-      @Nullable PendingReplies pendingReplies,
-      @Nullable Runnable sent) {}
+      OwnedBytes bytes, BooleanSupplier wanted, ReplyBarrier barrier, @Nullable Runnable sent) {}
 
   private final Queue<Message> messages = new ConcurrentLinkedQueue<>();
   private final AtomicLong bytes = new AtomicLong();

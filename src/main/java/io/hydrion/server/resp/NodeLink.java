@@ -18,6 +18,7 @@ import io.hydrion.security.acl.NodeLogin;
 import io.hydrion.security.acl.Users;
 import io.hydrion.server.Backend;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.ThreadConfinement;
 import io.hydrion.util.text.ConfigText;
 import io.hydrion.util.text.Printable;
 import io.hydrion.util.text.UserData;
@@ -61,6 +62,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
       int skipped, int bytes, boolean isPooled, Consumer<@Nullable OwnedBytes> then) {}
 
   private final String id;
+  private final ThreadConfinement confinement = new ThreadConfinement();
   private final String node;
   private final boolean isResp3;
   private final Settings settings;
@@ -224,6 +226,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   }
 
   private void flush(Channel open) {
+    assert confinement.holds();
     List<OwnedBytes> commands;
     synchronized (lock) {
       isFlushing = false;
@@ -416,6 +419,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
    * memory for it.
    */
   private boolean take(int from, int to) {
+    assert confinement.holds();
     Consumer<byte[]> consumer = pushes;
     if (input[from] == '>' && consumer != null) {
       // Drop push messages once this link to the other node is closed. The link that replaces it

@@ -142,6 +142,7 @@ final class QueryBuffer {
    * Appends input to the query buffer. Returns false if the client was closed for lack of memory.
    */
   boolean append(ByteBuf read) {
+    assert channel.eventLoop().inEventLoop();
     int count = read.readableBytes();
     if (array.length - to < count && !grow(count)) {
       return false;
@@ -165,6 +166,7 @@ final class QueryBuffer {
 
   /** Drops the bytes before an offset in the array: their commands have run. */
   void consume(int upTo) {
+    assert channel.eventLoop().inEventLoop();
     boolean hasRun = upTo > from;
     from = upTo;
     if (from == to) {
@@ -189,6 +191,7 @@ final class QueryBuffer {
 
   /** Asks for the memory that the incomplete request needs next, once the input has been parsed. */
   void prepare() {
+    assert channel.eventLoop().inEventLoop();
     if (isWaiting || isInArgument() || session.isClosing()) {
       return;
     }
@@ -236,6 +239,7 @@ final class QueryBuffer {
   }
 
   private void proceed(Decision decision, WorkMemory.Admission place) {
+    assert channel.eventLoop().inEventLoop();
     isWaiting = decision == Decision.WAITING;
     session.buffers().awaitsInput = !isWaiting;
     if (isWaiting) {
@@ -291,6 +295,7 @@ final class QueryBuffer {
 
   /** Releases everything: the connection has ended. */
   void close() {
+    assert channel.eventLoop().inEventLoop();
     from = to;
     detachedBytes = 0;
     missingBytes = 0;

@@ -144,7 +144,8 @@ public final class RespServer implements AutoCloseable {
         loop ->
             handlers.computeIfAbsent(
                 loop, any -> new BatchingIoHandler(transport.handlers().newHandler(loop)));
-    loops = new EventLoops(settings.ioThreads(), localThreads, threadName, batching);
+    loops =
+        new EventLoops(settings.ioThreads(), localThreads, threadName, batching, this::unoccupied);
     acceptor = loopBeside("hydrion-accept", loops);
     replicationLoop = loopBeside(threadName + "-replicas", loops, acceptor);
     for (EventExecutor loop : loops) {
@@ -156,6 +157,19 @@ public final class RespServer implements AutoCloseable {
         settings.get(CLUSTER_ENABLED)
             ? new NodeLinks(backend, contexts.keySet().iterator().next(), transport)
             : null;
+  }
+
+  /**
+   * Returns a loop for a new connection. If a script occupies the given one, the replicas' loop
+   * stands in, so that an operator can always connect to kill the script or to stop the server.
+   */
+  private EventLoop unoccupied(EventLoop loop) {
+    return backend.isOccupied().test(contextOf(loop).worker) ? replicationLoop.next() : loop;
+  }
+
+  private LoopContext contextOf(EventLoop loop) {
+    LoopContext context = contexts.get(loop);
+    return context != null ? context : replicationContext();
   }
 
   private LoopContext replicationContext() {
@@ -465,7 +479,7 @@ public final class RespServer implements AutoCloseable {
         Transports.isDomain(channel)
             ? SessionAddresses.unix(requireNonNull(unixSocket))
             : SessionAddresses.of(channel);
-    LoopContext context = requireNonNull(contexts.get(channel.eventLoop()));
+    LoopContext context = contextOf(channel.eventLoop());
     // In cluster mode, a connection from this machine's own non-loopback address also counts as
     // local: nodes announce that address, so clients and replicas on the same machine connect
     // through it.
@@ -528,14 +542,14 @@ public final class RespServer implements AutoCloseable {
   /** Periodic work for all clients; runs every second. */
   private void checkClients() {
     try {
-      closeIdle();
       for (Session session : backend.context().sessions().all()) {
         if (session.output() instanceof ConnectionOutput connection
             && !connection.isAccountedFor()
             && connection.pendingBytes() > 0) {
-          connection.execute(connection::checkOutput);
+          connection.execute(connection::checkProgress);
         }
       }
+      closeIdle();
       backend.context().clientMemory().updateAll();
       contexts.forEach((loop, context) -> loop.execute(context.worker::forgetValues));
     } catch (RejectedExecutionException e) {
@@ -569,25 +583,34 @@ public final class RespServer implements AutoCloseable {
 
   /** Closes clients that have been idle for longer than the timeout. */
   private void closeIdle() {
-    long timeoutMillis = settings.get(TIMEOUT) * 1000L;
-    if (timeoutMillis == 0) {
+    if (settings.get(TIMEOUT) == 0) {
       return;
     }
-    long now = backend.context().clock().millis();
     for (Session session : backend.context().sessions().all()) {
-      if (now - session.activity().lastActiveMillis() > timeoutMillis
-          && !session.output().isBusy()
-          && !session.cluster().isRelayed()
-          && !session.waiting().isBlocked()
-          && !session.waiting().isServedInBackground()
-          && !session.waiting().isDeferred()
-          && !session.subscriptions().isSubscribed()
-          && !session.modes().isMonitor
-          && session.peer() == Session.Peer.CLIENT) {
-        LOG.debug("Closing idle client {}", session.address());
-        session.output().close(false);
+      if (isIdle(session)) {
+        // Decide on the client's own thread, which may be about to run a command of it.
+        session
+            .output()
+            .execute(
+                () -> {
+                  if (isIdle(session) && !session.output().isBusy()) {
+                    LOG.debug("Closing idle client {}", session.address());
+                    session.output().close(false);
+                  }
+                });
       }
     }
+  }
+
+  private boolean isIdle(Session session) {
+    long idleMillis = backend.context().clock().millis() - session.activity().lastActiveMillis();
+    return settings.get(TIMEOUT) > 0
+        && idleMillis > settings.get(TIMEOUT) * 1000L
+        && !session.isSuspended()
+        && !session.cluster().isRelayed()
+        && !session.subscriptions().isSubscribed()
+        && !session.modes().isMonitor
+        && session.peer() == Session.Peer.CLIENT;
   }
 
   static void refuse(Channel channel, String error) {

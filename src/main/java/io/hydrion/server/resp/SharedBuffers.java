@@ -2,6 +2,7 @@ package io.hydrion.server.resp;
 
 import static java.util.Objects.requireNonNull;
 
+import io.hydrion.util.ThreadConfinement;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.PooledByteBufAllocator;
 import io.netty.channel.unix.Socket;
@@ -18,6 +19,7 @@ final class SharedBuffers {
   private static final int REPLY_BYTES = 128 * 1024;
 
   private @Nullable ByteBuf input;
+  private final ThreadConfinement confinement = new ThreadConfinement();
   private @Nullable ByteBuf replies;
   private int repliesEnd;
 
@@ -56,6 +58,7 @@ final class SharedBuffers {
 
   /** Appends the start of an array to the replies. Returns false if it does not fit. */
   boolean tryAppend(byte[] bytes, int length) {
+    assert confinement.holds();
     if (length > REPLY_BYTES - repliesEnd) {
       return false;
     }
@@ -84,6 +87,7 @@ final class SharedBuffers {
 
   /** Frees the replies from an offset on. No connection may still refer to them. */
   void truncate(int end) {
+    assert confinement.holds();
     repliesEnd = end;
   }
 

@@ -13,7 +13,7 @@ class BlockedClientsTest {
   void firstDeadline_whileAnotherThreadRemovesTheLastWaiter() {
     BlockedClients clients = new BlockedClients(new Keyspace(1, 1, 1, ValueTypes.BUILT_IN));
     BlockedClient waiter =
-        new BlockedClient(InternalSession.SESSION, null, List.of(), 0, 7, out -> {}, 1);
+        new BlockedClient(InternalSession.SESSION, null, null, List.of(), 0, 7, out -> {}, 1);
     var churn =
         CompletableFuture.runAsync(
             () -> {

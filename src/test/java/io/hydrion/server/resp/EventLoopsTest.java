@@ -25,7 +25,8 @@ import org.junit.jupiter.api.Timeout;
 
 @Timeout(60)
 class EventLoopsTest {
-  private final EventLoops loops = new EventLoops(4, 2, "loops-test", NioIoHandler.newFactory());
+  private final EventLoops loops =
+      new EventLoops(4, 2, "loops-test", NioIoHandler.newFactory(), loop -> loop);
 
   @AfterEach
   void close() {

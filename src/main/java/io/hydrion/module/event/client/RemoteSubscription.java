@@ -2,6 +2,7 @@ package io.hydrion.module.event.client;
 
 import io.hydrion.module.event.Event;
 import io.hydrion.module.event.Selection;
+import io.hydrion.util.ThreadConfinement;
 import io.vertx.core.Context;
 import java.util.concurrent.Flow;
 import java.util.function.Consumer;
@@ -18,6 +19,7 @@ final class RemoteSubscription implements Flow.Subscription {
   private static final long RETRY_MAX_MILLIS = 5_000;
 
   private final EventClient client;
+  private final ThreadConfinement confinement = new ThreadConfinement();
   private final Context loop;
   private final Flow.Subscriber<? super Event> subscriber;
   private final Consumer<RemoteSubscription> whenOver;
@@ -54,6 +56,7 @@ final class RemoteSubscription implements Flow.Subscription {
   // ---- the connection
 
   private void connect() {
+    assert confinement.holds();
     if (!isOver) {
       client
           .connect(next)
@@ -120,6 +123,7 @@ final class RemoteSubscription implements Flow.Subscription {
   }
 
   private void ask() {
+    assert confinement.holds();
     EventConnection<?> open = arrival;
     if (open != null && !isAsking && wanted > 0) {
       isAsking = true;
@@ -128,6 +132,7 @@ final class RemoteSubscription implements Flow.Subscription {
   }
 
   private void take(@Nullable Event event) {
+    assert confinement.holds();
     isAsking = false;
     if (event != null && !isOver && !isRepeated(event)) {
       retryMillis = RETRY_MIN_MILLIS;

@@ -10,6 +10,7 @@ import io.hydrion.module.event.service.EventService;
 import io.hydrion.module.event.store.EventStore;
 import io.hydrion.security.audit.Actor;
 import io.hydrion.security.limits.RateLimiter;
+import io.hydrion.util.ThreadConfinement;
 import io.vertx.ext.web.handler.HttpException;
 import io.vertx.grpc.common.GrpcStatus;
 import java.util.ArrayDeque;
@@ -35,6 +36,7 @@ final class AppendCall {
   private record Batch(List<Proto.AppendResult> results, AtomicInteger missing) {}
 
   private final GrpcCall call;
+  private final ThreadConfinement confinement = new ThreadConfinement();
   private final EventService events;
   private final Deque<Batch> pending = new ArrayDeque<>();
 
@@ -60,6 +62,7 @@ final class AppendCall {
   }
 
   private void take(List<Append> appends, int messageBytes) {
+    assert confinement.holds();
     int count = appends.size();
     Batch batch =
         new Batch(Arrays.asList(new Proto.AppendResult[count]), new AtomicInteger(count + 1));
@@ -84,6 +87,7 @@ final class AppendCall {
   }
 
   private void submit(EventStore store, List<Append> appends, Batch batch) {
+    assert confinement.holds();
     HttpException refusal =
         charge(appends.stream().mapToInt(append -> Math.max(1, append.events().size())).sum());
     for (int i = 0; i < appends.size(); i++) {
@@ -133,6 +137,7 @@ final class AppendCall {
 
   /** Sends the responses that are ready. Another batch is read for each one that has been sent. */
   private void respond() {
+    assert confinement.holds();
     while (!pending.isEmpty() && pending.getFirst().missing.get() == 0) {
       List<Proto.AppendResult> results = pending.remove().results;
       long held = (long) RESULT_BYTES * results.size();

@@ -7,6 +7,7 @@ import io.hydrion.module.event.proto.EventMessages;
 import io.hydrion.server.http.BodySink;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.OutputBuffer;
+import io.hydrion.util.ThreadConfinement;
 import io.netty.buffer.ByteBuf;
 import io.netty.handler.codec.http2.Http2Error;
 import io.vertx.core.Handler;
@@ -40,6 +41,7 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
 
   final Exchange exchange;
   private final boolean isReflection;
+  private final ThreadConfinement confinement = new ThreadConfinement();
 
   /** The gRPC messages passed to Vert.x whose buffers have not been released yet, oldest first. */
   private final Deque<OutputBuffer> passed = new ArrayDeque<>();
@@ -111,6 +113,7 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
 
   @Override
   public boolean offer(long offset, ByteBuf chunk) {
+    assert confinement.holds();
     boolean isNext = offset == arrivedBytes && !isPaused;
     if (isNext) {
       context().dispatch(chunk.slice(), this::take);
@@ -234,6 +237,7 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
 
   @Override
   public void close() {
+    assert confinement.holds();
     isRefused = true;
     int held = message.array().length;
     message.release();

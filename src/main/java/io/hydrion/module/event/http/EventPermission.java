@@ -2,8 +2,8 @@ package io.hydrion.module.event.http;
 
 import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.module.event.segment.EventRecord;
-import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.spec.Arguments;
+import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.WordArguments;
 import io.hydrion.security.acl.AclLog;
@@ -74,11 +74,11 @@ enum EventPermission {
       throw new IllegalArgumentException("longer than " + EventRecord.TEXT_MAX + " bytes");
     }
     checkUser(exchange, stream, prefix);
-    int restrictions = exchange.backend().controls().flags().restrictions();
-    if ((restrictions & ServerFlags.STALE) != 0) {
-      throw new HttpException(503, Errors.STALE);
-    } else if ((restrictions & ServerFlags.LOADING) != 0) {
-      throw new HttpException(503, Errors.LOADING);
+    // The store checks the restrictions on writes, and needs no shard that a script could hold.
+    String error =
+        exchange.backend().controls().flags().refusal(CommandFlags.READONLY, ServerFlags.BUSY);
+    if (error != null) {
+      throw new HttpException(503, error);
     }
   }
 

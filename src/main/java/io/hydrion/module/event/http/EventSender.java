@@ -9,6 +9,7 @@ import io.hydrion.module.event.store.ReadMemory.Reader;
 import io.hydrion.module.event.store.StoreReads;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.OutputBuffer;
+import io.hydrion.util.ThreadConfinement;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.ext.web.handler.HttpException;
@@ -26,6 +27,7 @@ abstract class EventSender implements Flow.Subscriber<List<Event>> {
   private static final int EVENT_OVERHEAD = 160;
 
   private final EventService events;
+  private final ThreadConfinement confinement = new ThreadConfinement();
   private final Exchange exchange;
   private final @Nullable String stream;
   private final String prefix;
@@ -144,6 +146,7 @@ abstract class EventSender implements Flow.Subscriber<List<Event>> {
   }
 
   private Future<Void> writeIfAllowed(Buffer page) {
+    assert confinement.holds();
     if (isOver || exchange.isClosing()) {
       return Future.failedFuture("the response has ended");
     }
@@ -175,6 +178,7 @@ abstract class EventSender implements Flow.Subscriber<List<Event>> {
   }
 
   private void finish(@Nullable Throwable failure) {
+    assert confinement.holds();
     // Do not end the response of a closing connection: it may be truncated, and would then look
     // complete.
     if (!isOver && !exchange.isClosing()) {

@@ -6,6 +6,7 @@ import com.google.protobuf.MessageLite;
 import com.google.protobuf.UnsafeByteOperations;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.OutputBuffer;
+import io.hydrion.util.ThreadConfinement;
 import io.netty.buffer.Unpooled;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
@@ -47,6 +48,7 @@ final class GrpcCall {
 
   final Exchange exchange;
   private final CountedRequest input;
+  private final ThreadConfinement confinement = new ThreadConfinement();
   final GrpcServerRequest<Buffer, Buffer> request;
   private final GrpcServerResponse<Buffer, Buffer> response;
   private final long messageMax;
@@ -141,6 +143,7 @@ final class GrpcCall {
   }
 
   private void arrived(GrpcMessage message) {
+    assert confinement.holds();
     only = null;
     LAST_MESSAGE.set(request, (GrpcMessage) null);
     if (isOver || (waiting.isEmpty() && !isCompressed(message))) {
@@ -217,6 +220,7 @@ final class GrpcCall {
   // ---- the response
 
   void sendHeaders() {
+    assert confinement.holds();
     if (!isOver && !hasSentHeaders) {
       hasSentHeaders = true;
       response.writeHead();
@@ -293,10 +297,12 @@ final class GrpcCall {
   }
 
   void fail(Throwable failure) {
+    assert confinement.holds();
     fail(EventFailure.of(failure));
   }
 
   void fail(EventFailure failure) {
+    assert confinement.holds();
     if (!isOver) {
       isOver = true;
       failure.send(response, hasSentHeaders);

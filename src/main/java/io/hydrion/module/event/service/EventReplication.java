@@ -1,8 +1,10 @@
 package io.hydrion.module.event.service;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.execution.context.ClientControls;
 import io.hydrion.execution.session.PendingReplies;
 import io.hydrion.execution.state.Pause;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.module.event.AppendException;
 import io.hydrion.module.event.AppendException.Reason;
 import io.hydrion.module.event.AppendResult;
@@ -12,7 +14,7 @@ import io.hydrion.module.event.store.EventStore;
 import io.hydrion.module.event.store.ReadMemory;
 import io.hydrion.module.event.store.StoreReplication;
 import io.hydrion.persistence.log.Journal;
-import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.replication.ReplicatedState;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.Bytes;
@@ -49,6 +51,7 @@ public final class EventReplication implements ReplicatedState {
   private final Journal journal;
   private final Replication replication;
   private final Pause pause;
+  private final ServerFlags flags;
 
   /** The position after the last propagated record. */
   @GuardedBy("this")
@@ -60,11 +63,13 @@ public final class EventReplication implements ReplicatedState {
   /** The temporary store for the events received in a full sync, or null if none have arrived. */
   private @Nullable EventStore copy;
 
-  EventReplication(EventService events, Journal journal, Replication replication, Pause pause) {
+  EventReplication(
+      EventService events, Journal journal, Replication replication, ClientControls controls) {
     this.events = events;
     this.journal = journal;
     this.replication = replication;
-    this.pause = pause;
+    pause = controls.pause();
+    flags = controls.flags();
   }
 
   /** Called with a store that has just been opened, before anybody else uses it. */
@@ -82,12 +87,17 @@ public final class EventReplication implements ReplicatedState {
       return new AppendException(
           Reason.READ_ONLY, "You can't write against a read only replica.", -1);
     }
-    if (replication.lacksReplicas()) {
-      return new AppendException(Reason.NO_REPLICAS, Errors.NO_REPLICAS, -1);
+    // Events have files of their own, and their readers are checked before they reach the store.
+    String error =
+        flags.refusal(
+            CommandFlags.WRITE,
+            ServerFlags.DISK_FAILS | ServerFlags.UNAVAILABLE | ServerFlags.READ_ONLY);
+    if (error != null) {
+      return new AppendException(Reason.NO_REPLICAS, error, -1);
     }
-    return pause.mode() == Pause.Mode.OFF
-        ? null
-        : new AppendException(Reason.BUSY, "writes are paused; try again", -1);
+    return pause.holdsBack(CommandFlags.WRITE)
+        ? new AppendException(Reason.BUSY, "writes are paused; try again", -1)
+        : null;
   }
 
   // ---- as a primary

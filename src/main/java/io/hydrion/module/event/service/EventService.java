@@ -96,7 +96,7 @@ public final class EventService implements AutoCloseable {
     subscriptions = new EventSubscriptions(this, context.controls().clientMemory());
     replication =
         new EventReplication(
-            this, context.data().journal(), context.replication(), context.controls().pause());
+            this, context.data().journal(), context.replication(), context.controls());
     checkDirectory();
   }
 

@@ -1,0 +1,230 @@
+package io.hydrion.execution;
+
+import static io.hydrion.execution.GatedServer.LOOP;
+import static io.hydrion.execution.GatedServer.WAIT;
+import static io.hydrion.execution.GatedServer.eventually;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.testing.KeptServers;
+import io.hydrion.testing.TestSocket;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Tests what holds for a script although other clients are served while it runs or waits. */
+class RunningScriptTest {
+  @TempDir Path directory;
+
+  /** Redis runs ACL DELUSER only after the script, which keeps its user until then. */
+  @Test
+  void aclDeluser_duringAScript_givesItNoMorePermissions() throws Exception {
+    try (GatedServer server = new GatedServer(directory)) {
+      server.run("SET secret 424242");
+      TestSocket client = logIn(server);
+      String script =
+          WAIT
+              + """
+              local secret = redis.pcall('get', 'secret')
+              redis.pcall('flushall')
+              redis.call('set', KEYS[1], type(secret) == 'string' and secret or 'refused')
+              """;
+      Gate gate = server.closeScriptGate();
+      client.send(new String[] {"EVAL", script, "1", "app:found"});
+      gate.awaitReached();
+      TestSocket operator = server.send("ACL DELUSER app");
+      server.awaitLoop();
+      gate.open();
+
+      assertThat(operator.read()).isEqualTo(1L);
+      eventually(() -> assertThat(server.run("EXISTS app:found")).isEqualTo("1"));
+      assertThat(server.run("MGET app:found secret")).isEqualTo("[refused, 424242]");
+    }
+  }
+
+  /**
+   * Redis either kills a script before its first write or replies UNKILLABLE. Here the kill arrives
+   * when the script has called its first write command, and that command has not run yet.
+   */
+  @Test
+  void scriptKill_justBeforeTheFirstWrite_leavesAllWritesOrNone() throws Exception {
+    try (GatedServer server = new GatedServer(directory)) {
+      server.run("SET app:from 100");
+      TestSocket client = logIn(server);
+      // The command is an argument, so that the analysis of the script does not stop at the gate.
+      String script =
+          """
+          local amount = redis.call('get', KEYS[1])
+          redis.call(ARGV[1], KEYS[1])
+          local steps = 0
+          while steps < 100 do steps = steps + 1 end
+          return redis.call('set', KEYS[2], amount)
+          """;
+      Gate gate = server.closeScriptGate();
+      client.send(new String[] {"EVAL", script, "2", "app:from", "app:to", "gate.write"});
+      gate.awaitReached();
+      TestSocket operator = server.send("SCRIPT KILL");
+      server.awaitLoop();
+      gate.open();
+
+      boolean isKilled = "OK".equals(operator.read());
+      assertThat(String.valueOf(client.read())).contains(isKilled ? "Script killed" : "OK");
+      assertThat(server.run("MGET app:from app:to"))
+          .isEqualTo(isKilled ? "[100, null]" : "[null, 100]");
+    }
+  }
+
+  private static TestSocket logIn(GatedServer server) throws IOException {
+    server.run("ACL SETUSER app on nopass ~app:* +eval +get +set +gate.pass +gate.write");
+    TestSocket client = server.connect();
+    assertThat(client.call("AUTH", "app", "any")).isEqualTo("OK");
+    return client;
+  }
+
+  /**
+   * Redis replies BUSY during any slow script, and can kill it. The key is nearly as long as the
+   * argument, so that loops that cannot be killed end after some seconds instead of after hours.
+   */
+  @ParameterizedTest
+  @CsvSource({"EVAL, 1", "EVAL, 2", "FCALL, 1", "FCALL, 2"})
+  void nestedLoops_overTheLengthOfAnArgument_canBeKilled(String command, String threads)
+      throws Exception {
+    String loops =
+        """
+        local n = 0
+        for i = #KEYS[1], #ARGV[1] do
+          for j = #KEYS[1], #ARGV[1] do
+            for k = #KEYS[1], #ARGV[1] do n = n + 1 end
+          end
+        end
+        return n
+        """;
+    boolean isFunction = command.equals("FCALL");
+    try (Hydrion server =
+            Hydrion.start(
+                KeptServers.config(
+                    directory, "io-threads", threads, "busy-reply-threshold", "10"));
+        TestSocket client = new TestSocket(server.port());
+        TestSocket second = new TestSocket(server.port());
+        TestSocket third = new TestSocket(server.port())) {
+      String library = "#!lua name=lib\nredis.register_function('f', function(KEYS, ARGV) %s end)";
+      assertThat(client.call("FUNCTION", "LOAD", library.formatted(loops))).isEqualTo("lib");
+      client.send(
+          new String[] {
+            command, isFunction ? "f" : loops, "1", "k".repeat(19_300), "a".repeat(20_000)
+          });
+      for (TestSocket other : List.of(second, third)) { // one of them shares the client's thread
+        await()
+            .atMost(Duration.ofSeconds(30))
+            .until(() -> client.hasInput() || String.valueOf(other.call("PING")).contains("BUSY"));
+      }
+      assertThat(client.hasInput()).as("the script has ended before PING got BUSY").isFalse();
+      assertThat(third.call(isFunction ? "FUNCTION" : "SCRIPT", "KILL")).isEqualTo("OK");
+      assertThat(String.valueOf(client.read())).contains("Script killed by user");
+    }
+  }
+
+  /** GATE.PASS stands for any step that takes longer than the analysis of the script expects. */
+  @Test
+  void shortScript_thatTurnsOutToBeSlow_leavesItsEventLoop() throws Exception {
+    try (GatedServer server = new GatedServer(directory)) {
+      String script =
+          "redis.call('gate.pass') for i = 1, 2 do end return redis.call('incr', KEYS[1])";
+      TestSocket client = server.connect();
+      Gate first = server.closeScriptGate();
+      client.send(new String[] {"EVAL", script, "1", "k"});
+      first.awaitReached();
+      Gate second = server.closeScriptGate();
+      server.clock.advanceMillis(100);
+      server.awaitWatchdog();
+      first.open();
+
+      second.awaitReached();
+      assertThat(server.run("PING")).as("the event loop is free").isEqualTo("PONG");
+      second.open();
+      assertThat(client.read()).as("only the second run has written").isEqualTo(1L);
+    }
+  }
+
+  @Test
+  void shortScript_thatIsSlowAfterAWrite_letsNewConnectionsGetBusy() throws Exception {
+    try (GatedServer server = new GatedServer(directory, "busy-reply-threshold", "100")) {
+      String script =
+          "redis.call('incr', KEYS[1]) redis.call('gate.pass') return redis.call('incr', KEYS[1])";
+      TestSocket client = server.connect();
+      Gate gate = server.closeScriptGate();
+      client.send(new String[] {"EVAL", script, "1", "k"});
+      gate.awaitReached();
+      server.clock.advanceMillis(100);
+      server.awaitWatchdog();
+
+      TestSocket operator = server.connect();
+      assertThat(String.valueOf(operator.call("GET", "k"))).startsWith("-BUSY");
+      assertThat(String.valueOf(operator.call("SCRIPT", "KILL"))).startsWith("-UNKILLABLE");
+      gate.open();
+      assertThat(client.read()).isEqualTo(2L);
+    }
+  }
+
+  /** Redis starts the second script, and reads the clock for it, after the slow one has ended. */
+  @Test
+  void undeclaredKey_setAfterWaitingForItsShard_getsItsWholeTimeToLive() throws Exception {
+    try (GatedServer server = new GatedServer(directory)) {
+      String script = "return redis.call('set', ARGV[1] .. ':lock', 1, 'NX', 'PX', 1500)";
+      String[] lock = {"EVAL", script, "0", "job"};
+      Gate gate = server.holdShard("job:lock");
+      TestSocket first = server.connect();
+      first.send(lock);
+      // Nothing shows when another thread takes up the script, so the time passes in many steps.
+      for (int i = 0; i < 200; i++) {
+        server.awaitLoop();
+        server.clock.advanceMillis(2000);
+      }
+      gate.open();
+
+      assertThat(first.read()).isEqualTo("OK");
+      assertThat(server.connect().call(lock)).as("a second client gets the lock").isNull();
+      assertThat(server.run("PTTL job:lock")).isEqualTo("1500");
+    }
+  }
+
+  /** Redis postpones the scripts that may write, and runs EVAL_RO throughout the pause. */
+  @Test
+  void clientPause_withMoreLoopingScriptsThanThreads_letsReadOnlyScriptsRun() throws Exception {
+    try (GatedServer server = new GatedServer(directory)) {
+      Gate gate = server.holdShard("k");
+      String[][] pipeline = new String[100][];
+      Arrays.fill(pipeline, new String[] {"EVAL", LOOP + "redis.call('incr', KEYS[1])", "1", "k"});
+      List<TestSocket> writers = new ArrayList<>();
+      for (int i = 0; i < Math.max(8, 2 * Runtime.getRuntime().availableProcessors()); i++) {
+        writers.add(server.connect());
+        writers.getLast().send(pipeline);
+      }
+      server.awaitLoop();
+      TestSocket operator = server.send("CLIENT PAUSE 10000 WRITE");
+      server.awaitLoop();
+      gate.open();
+      assertThat(operator.read()).isEqualTo("OK");
+      String paused = server.run("GET k");
+
+      TestSocket reader = server.connect();
+      reader.send(new String[] {"EVAL_RO", LOOP + "return redis.call('get', KEYS[1])", "1", "k"});
+      eventually(() -> assertThat(reader.hasInput()).as("EVAL_RO is answered").isTrue());
+      assertThat(String.valueOf(reader.read())).isEqualTo(paused);
+
+      assertThat(server.run("CLIENT UNPAUSE")).isEqualTo("OK");
+      for (TestSocket writer : writers) {
+        assertThat(writer.read(pipeline.length)).containsOnlyNulls();
+      }
+      assertThat(server.run("GET k")).isEqualTo("" + writers.size() * pipeline.length);
+    }
+  }
+}
