@@ -129,4 +129,19 @@ class HydrionClientTest {
     assertThat(info("clients")).contains("blocked_clients:0\r\n");
     assertThat(client.call("WAIT", "1", "10")).isEqualTo(0L);
   }
+
+  @Test
+  void interruptedPausedCommand_neverRuns() throws Exception {
+    try (HydrionClient other = server.newClient()) {
+      other.call("CLIENT", "PAUSE", "100000", "WRITE");
+      Thread thread = new Thread(() -> assertThatThrownBy(() -> client.call("SET", "k", "v")));
+      thread.start();
+      awaitBlocked(1);
+      thread.interrupt();
+      thread.join();
+
+      other.call("CLIENT", "UNPAUSE");
+      assertThat(client.call("EXISTS", "k")).isEqualTo(0L);
+    }
+  }
 }

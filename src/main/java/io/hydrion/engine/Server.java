@@ -562,6 +562,7 @@ public final class Server implements AutoCloseable {
     if (running != null) {
       running.close();
     }
+    engine.scripts.closeIfSlow(); // an event loop cannot end while a script occupies it
     synchronized (gatewayLock) {
       isGatewayDone = true;
       if (gateway != null) {

@@ -255,7 +255,7 @@ public final class CommandExecutor {
   }
 
   private Outcome runUnderMany(Worker worker, Request request, int restrictions) {
-    if (request.hasFlag(CommandFlags.LONG) && request.suspension().mayOffload()) {
+    if (worker.offloads(request) && request.suspension().mayOffload()) {
       return beginLongBatch(worker, request);
     }
     HeldLocks locks = worker.locks();

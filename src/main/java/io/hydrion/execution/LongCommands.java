@@ -1,5 +1,6 @@
 package io.hydrion.execution;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.QueuedCommand;
 import io.hydrion.execution.session.ReplyBarrier;
@@ -15,7 +16,6 @@ import java.util.List;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
@@ -106,7 +106,8 @@ public final class LongCommands {
     private final Runnable task = () -> run(this);
 
     /** Whether the batch waits without a thread. Whoever clears this owns the batch. */
-    private final AtomicBoolean isParked = new AtomicBoolean();
+    @GuardedBy("this")
+    private boolean isParked;
 
     private final List<QueuedCommand> commands = new ArrayList<>();
 
@@ -171,16 +172,24 @@ public final class LongCommands {
 
     /** Gives up the calling thread, after arranging for the batch to be submitted. */
     private void park(Runnable arrange) {
-      isParked.set(true);
-      arrange.run();
+      synchronized (this) {
+        isParked = true;
+        arrange.run();
+      }
       if (session.isClosing()) {
         cancel();
       }
     }
 
+    private synchronized boolean unpark() {
+      boolean wasParked = isParked;
+      isParked = false;
+      return wasParked;
+    }
+
     /** Ends the batch of a closed client at once, unless a thread is running it. */
     private void cancel() {
-      if (isParked.compareAndSet(true, false)) {
+      if (unpark()) {
         pool().remove(task);
         context.pause().forget(session);
         end();
@@ -277,7 +286,7 @@ public final class LongCommands {
   }
 
   private void run(Batch batch) {
-    if (!batch.isParked.compareAndSet(true, false)) {
+    if (!batch.unpark()) {
       return; // it has been cancelled
     }
     Worker worker = workers.take();

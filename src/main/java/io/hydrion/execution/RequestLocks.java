@@ -74,6 +74,7 @@ public final class RequestLocks {
       }
     }
     try {
+      worker.readClock();
       return task.get();
     } finally {
       worker.locks().release();

@@ -57,6 +57,7 @@ public final class Worker implements MessageSender {
   private final Effects effects;
   private final JournalAppender appender;
   private final boolean replaying;
+  private boolean offloadsScripts;
   private final Request request;
 
   /** The requests of nested commands, by depth; created on first use. */
@@ -332,6 +333,20 @@ public final class Worker implements MessageSender {
   void beginOffloaded(Session session) {
     begin(context.clock().nanos());
     offloaded = session;
+  }
+
+  /**
+   * Gives each script and transaction a thread of its own, so that none can occupy this worker's.
+   */
+  public void offloadScripts() {
+    offloadsScripts = true;
+  }
+
+  /** Whether a command should run on a thread of its own. */
+  boolean offloads(Request call) {
+    return call.hasFlag(CommandFlags.LONG)
+        || (offloadsScripts
+            && (call.command().runsScript() || call.command().has(CommandFlags.LOCKS_QUEUED)));
   }
 
   boolean isOffloaded() {

@@ -433,48 +433,69 @@ public final class PrimaryLink implements Runnable {
       throws IOException {
     Disk.Input stream = handshake.stream();
     if (answer.isFull()) {
-      enter(State.SYNC);
-      // Use the longest retry delay, because full syncs are expensive.
-      retryMillis = RETRY_MILLIS_MAX;
-      SnapshotTransfer transfer = handshake.transfer();
-      copyBytes = transfer.size();
-      LOG.info("MASTER <-> REPLICA sync: Loading DB in memory");
+      while (!replication.fullSync.tryLock()) {
+        if (isClosed) {
+          return;
+        }
+        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1));
+      }
       try {
-        DatasetLoader.Copy copy =
-            replication
-                .loading()
-                .loadInBackground(transfer.input(), copyBytes, this::receiveAuxField);
-        stream = transfer.end(copy.rest());
-        replication.quarantineOwnData(handshake.hasOwnData(copy), () -> isClosed);
-        replication.replaceKeys(applier, copy, answer);
-        primary.selectDatabase(copy.database());
-        if (fallback != null && fallback.id.equals(answer.id())) {
-          replication.quarantine().discard(fallback.file);
-        }
-        fallback = null;
-        retryMillis = RETRY_MILLIS_MIN;
-        Divergence last = divergence;
-        if (last != null && !last.isRepaired) {
-          divergence = new Divergence(last.reason, clock.monotonicMillis(), true);
-        }
-      } catch (IOException e) {
-        if (e.getCause() instanceof NoMemoryException) {
-          Path file = replication.dropKeysForCopy(applier, () -> isClosed);
-          if (file != null && handshake.includesKeys()) {
-            fallback = new Fallback(file, answer.id());
-          }
-        }
-        throw e;
+        stream = fullSync(answer, handshake, applier, primary);
       } finally {
-        // Free the partly loaded dataset or, after a successful sync, the old one.
-        replication.context().keyspace().dropLoaded();
-        replication.replicatedState().drop();
+        replication.fullSync.unlock();
       }
     } else {
       replication.resume(answer.id());
       LOG.info("Successful partial resynchronization with master.");
     }
     receive(stream, applier, handshake, opened);
+  }
+
+  /** Replaces the data with the primary's snapshot, and returns the stream that follows it. */
+  private Disk.Input fullSync(
+      ReplicationHandshake.Answer answer,
+      ReplicationHandshake handshake,
+      ReplicationApplier applier,
+      Session primary)
+      throws IOException {
+    enter(State.SYNC);
+    // Use the longest retry delay, because full syncs are expensive.
+    retryMillis = RETRY_MILLIS_MAX;
+    SnapshotTransfer transfer = handshake.transfer();
+    copyBytes = transfer.size();
+    LOG.info("MASTER <-> REPLICA sync: Loading DB in memory");
+    try {
+      DatasetLoader.Copy copy =
+          replication
+              .loading()
+              .loadInBackground(transfer.input(), copyBytes, this::receiveAuxField);
+      Disk.Input stream = transfer.end(copy.rest());
+      replication.quarantineOwnData(handshake.hasOwnData(copy), () -> isClosed);
+      replication.replaceKeys(applier, copy, answer);
+      primary.selectDatabase(copy.database());
+      if (fallback != null && fallback.id.equals(answer.id())) {
+        replication.quarantine().discard(fallback.file);
+      }
+      fallback = null;
+      retryMillis = RETRY_MILLIS_MIN;
+      Divergence last = divergence;
+      if (last != null && !last.isRepaired) {
+        divergence = new Divergence(last.reason, clock.monotonicMillis(), true);
+      }
+      return stream;
+    } catch (IOException e) {
+      if (e.getCause() instanceof NoMemoryException) {
+        Path file = replication.dropKeysForCopy(applier, () -> isClosed);
+        if (file != null && handshake.includesKeys()) {
+          fallback = new Fallback(file, answer.id());
+        }
+      }
+      throw e;
+    } finally {
+      // Free the partly loaded dataset or, after a successful sync, the old one.
+      replication.context().keyspace().dropLoaded();
+      replication.replicatedState().drop();
+    }
   }
 
   private void receiveAuxField(RdbString name, RdbString value) {

@@ -36,6 +36,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -443,9 +444,29 @@ public final class Replication implements AutoCloseable {
     return true;
   }
 
+  /** Held by the link during a full sync; see {@link #unlessSyncing}. */
+  final ReentrantLock fullSync = new ReentrantLock();
+
   private static final String UNBLOCKED =
       "UNBLOCKED force unblock from blocking operation, instance state changed (master ->"
           + " replica?)";
+
+  /**
+   * Changes the role for a transaction, which holds all shards. A full sync needs them even to
+   * stop, so the two exclude each other.
+   *
+   * @return the result of the change, or null if a full sync is running
+   */
+  public @Nullable String unlessSyncing(Supplier<String> change) {
+    if (!fullSync.tryLock()) {
+      return null;
+    }
+    try {
+      return change.get();
+    } finally {
+      fullSync.unlock();
+    }
+  }
 
   /** See {@link PrimaryLink#awaitDelayedChanges}. The caller must hold no lock. */
   public boolean awaitDelayedChanges() {

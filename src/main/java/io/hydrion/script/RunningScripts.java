@@ -64,6 +64,9 @@ final class RunningScripts {
   private volatile @Nullable ScriptRun slow;
   private volatile boolean isClosed;
 
+  /** Whether the latest check has found a slow script, which may be between two threads now. */
+  private volatile boolean hasSeenSlow;
+
   /** The number of calls of {@link #killingSlowReaders} in progress. */
   private final AtomicInteger killRequests = new AtomicInteger();
 
@@ -114,6 +117,7 @@ final class RunningScripts {
     if (isClosed && run.killError() != null && run.hasWritten()) {
       // Never propagate the partial effects of a killed script.
       run.caller.worker().effects().abandon();
+      run.session.cutOff();
     }
     if (slow != null || (context.flags().restrictions() & ServerFlags.BUSY) != 0) {
       // Clear the BUSY state before replying, or the client's next command would be refused.
@@ -137,11 +141,9 @@ final class RunningScripts {
       found.tryKill(KILLED);
     }
     List<ScriptRun> runs = running();
-    for (ScriptRun run : runs) {
-      if (millis(run) >= SHORT_MILLIS_MAX) {
-        run.tryAbandon();
-      }
-    }
+    List<ScriptRun> overdue = runs.stream().filter(run -> millis(run) >= SHORT_MILLIS_MAX).toList();
+    hasSeenSlow = !overdue.isEmpty();
+    overdue.forEach(ScriptRun::tryAbandon);
     stopIfHeapIsExhausted(runs);
     forgetIdleHosts();
     if (!hosts.isEmpty()) {
@@ -229,7 +231,7 @@ final class RunningScripts {
     ScriptRun run = suspect();
     if (run != null && isOverdue(run)) {
       answer.accept(run, out);
-    } else if (!request.suspension().mayBlock() || (run == null && !executor.hasLongCommands())) {
+    } else if (!request.suspension().mayBlock() || (run == null && !isScriptExpected())) {
       answer.accept(null, out);
     } else {
       AtomicReference<@Nullable ScriptRun> found = new AtomicReference<>();
@@ -246,11 +248,16 @@ final class RunningScripts {
    */
   private @Nullable ScriptRun suspect() {
     return running().stream()
+        .filter(run -> !run.isAbandoned())
         .min(
             Comparator.comparing((ScriptRun run) -> !isOverdue(run))
                 .thenComparing(ScriptRun::hasWritten)
                 .thenComparingLong(run -> run.beganNanos))
         .orElse(null);
+  }
+
+  private boolean isScriptExpected() {
+    return hasSeenSlow || executor.hasLongCommands();
   }
 
   private boolean isOverdue(ScriptRun run) {
@@ -261,7 +268,7 @@ final class RunningScripts {
   private @Nullable ScriptRun awaitOverdue() {
     ScriptRun run = suspect();
     long waitedMillis = 0; // counted here as well, because the server's clock may stand still
-    for (int i = 0; i < 2 * SHORT_MILLIS_MAX && (run != null || executor.hasLongCommands()); i++) {
+    for (int i = 0; i < 2 * SHORT_MILLIS_MAX && (run != null || isScriptExpected()); i++) {
       if (run != null && (isOverdue(run) || waitedMillis >= SHORT_MILLIS_MAX)) {
         return run;
       }
@@ -326,6 +333,10 @@ final class RunningScripts {
     running().forEach(run -> run.tryKill(KILLED));
     awaitEnd(CLOSE_MILLIS);
     running().forEach(run -> run.kill(KILLED));
+  }
+
+  boolean hasOverdue() {
+    return running().stream().anyMatch(this::isOverdue);
   }
 
   /** Whether a script has occupied a worker's thread for long. */

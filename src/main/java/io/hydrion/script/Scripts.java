@@ -6,6 +6,7 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.metrics.Monitors;
+import io.hydrion.execution.state.Pause;
 import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.memory.Copies;
 import io.hydrion.memory.MemoryBudget.Part;
@@ -313,6 +314,17 @@ public final class Scripts {
   /** The sources of the scripts that SCRIPT LOAD has added. */
   public List<byte[]> loadedSources() {
     return cache.loadedSources();
+  }
+
+  /**
+   * Kills all scripts if one of them is slow, at the beginning of a shutdown. Clients are still
+   * connected then, so they are paused for good: nobody may see half of a script's writes.
+   */
+  public void closeIfSlow() {
+    if (running.hasOverdue()) {
+      context.pause().begin(Pause.Mode.ALL, Long.MAX_VALUE);
+      running.close();
+    }
   }
 
   /** Kills all scripts at server shutdown. */

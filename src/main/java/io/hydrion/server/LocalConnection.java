@@ -537,6 +537,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       return false;
     } else if (wait.repeatsCommand() && wait.reason() == ClientWait.Reason.PAUSE) {
       call.at = call.length;
+      backend.context().pause().forget(session);
     } else if (!backend.clients().cancelWait(session)) {
       return false;
     }

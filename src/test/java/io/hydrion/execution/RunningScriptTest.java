@@ -7,6 +7,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.TestSocket;
 import java.io.IOException;
@@ -174,6 +176,41 @@ class RunningScriptTest {
     }
   }
 
+  @Test
+  void secondSlowScript_doesNotOccupyTheSpareEventLoop() throws Exception {
+    try (GatedServer server = new GatedServer(directory)) {
+      String script = "redis.call('incr', KEYS[1]) return redis.call('gate.pass')";
+      List<Gate> gates = new ArrayList<>();
+      for (String key : List.of("a", "b")) {
+        Gate gate = server.closeScriptGate();
+        gates.add(gate);
+        server.connect().send(new String[] {"EVAL", script, "1", key});
+        gate.awaitReached();
+        server.clock.advanceMillis(100);
+      }
+
+      assertThat(server.connect().call("PING")).isEqualTo("PONG");
+      gates.forEach(Gate::open);
+    }
+  }
+
+  /** Each step of the loop reads the whole argument, which the analysis does not expect. */
+  @Test
+  @Integration
+  void close_killsAScriptThatOccupiesAnEventLoop_andLogsNoneOfIt() throws Exception {
+    String script =
+        "redis.call('set', KEYS[1], 'half') for i = 1, #ARGV[1] do local n = tonumber(ARGV[1]) end";
+    var config = KeptServers.config(directory, "appendonly", "yes", "busy-reply-threshold", "100");
+    try (Hydrion server = Hydrion.start(config);
+        TestSocket client = new TestSocket(server.port())) {
+      client.send(new String[] {"EVAL", script, "1", "k", " ".repeat(5_000_000)});
+      await().until(() -> TestServers.engine(server).context().flags().isBusy());
+    }
+    try (Hydrion again = Hydrion.start(config)) {
+      assertThat(again.client().get("k")).isNull();
+    }
+  }
+
   /** Redis starts the second script, and reads the clock for it, after the slow one has ended. */
   @Test
   void undeclaredKey_setAfterWaitingForItsShard_getsItsWholeTimeToLive() throws Exception {
@@ -193,6 +230,24 @@ class RunningScriptTest {
       assertThat(first.read()).isEqualTo("OK");
       assertThat(server.connect().call(lock)).as("a second client gets the lock").isNull();
       assertThat(server.run("PTTL job:lock")).isEqualTo("1500");
+    }
+  }
+
+  @Test
+  void clientPause_thatWaitsForAScript_lastsItsWholeTime() throws Exception {
+    try (GatedServer server = new GatedServer(directory)) {
+      Gate gate = server.holdShard("k");
+      TestSocket operator = server.send("CLIENT PAUSE 1000 WRITE");
+      server.awaitLoop();
+      server.clock.advanceMillis(5000);
+      gate.open();
+      assertThat(operator.read()).isEqualTo("OK");
+
+      TestSocket writer = server.send("SET a 1");
+      server.awaitLoop();
+      assertThat(writer.hasInput()).isFalse();
+      server.clock.advanceMillis(1000);
+      assertThat(writer.read()).isEqualTo("OK");
     }
   }
 

@@ -403,6 +403,28 @@ public class ReplicationTest {
     }
   }
 
+  /** Sentinel changes a role in a transaction, which holds the shards that a full sync needs. */
+  @Test
+  void replicaOfInATransaction_duringAFullSync_isRefusedInsteadOfHanging() throws Exception {
+    int primaryPort = start(OWN);
+    int replicaPort = start(OWN);
+    try (RawSocket primary = new RawSocket(primaryPort);
+        RawSocket replica = new RawSocket(replicaPort)) {
+      for (int i = 0; i < 1000; i++) {
+        primary.call("SET", "k" + i, "v");
+      }
+      replica.call("CONFIG", "SET", "key-load-delay", "100000");
+      follow(replica, primaryPort);
+      await()
+          .until(() -> replica.call("INFO", "replication").contains("master_sync_in_progress:1"));
+
+      replica.call("MULTI");
+      replica.call("REPLICAOF", "NO", "ONE");
+      assertThat(replica.call("EXEC")).contains("-LOADING");
+      assertThat(replica.call("REPLICAOF", "NO", "ONE")).isEqualTo("+OK\r\n");
+    }
+  }
+
   /** Returns the directives for a persistence mode, which is "snapshot" or an append log format. */
   private static String[] kept(String how) throws IOException {
     return how.equals("snapshot")

@@ -174,7 +174,11 @@ public final class ReplicationCommands {
     boolean mayWait = request.suspension().mayBlock();
     ServerFlags flags = request.worker().context().flags();
     if (!mayWait) {
-      out.simple(change.get());
+      String reply = replication.unlessSyncing(change);
+      if (reply == null) {
+        throw new CommandError(Errors.LOADING);
+      }
+      out.simple(reply);
       return;
     }
     boolean[] hasCaughtUp = {false};

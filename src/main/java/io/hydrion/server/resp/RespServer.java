@@ -176,6 +176,7 @@ public final class RespServer implements AutoCloseable {
     synchronized (replicationLoop) {
       if (replicationContext == null) {
         replicationContext = newContext(replicationLoop.next(), contexts.size());
+        replicationContext.worker.offloadScripts();
       }
       return replicationContext;
     }
