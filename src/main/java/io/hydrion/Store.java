@@ -13,9 +13,10 @@ import org.jspecify.annotations.Nullable;
  * clients, and its changes trigger WATCH and keyspace events. On a node of a cluster it falls back
  * to sending commands, one at a time, so that each reaches the node that has its key. Thread-safe.
  *
- * <p>A call that is refused throws a {@link CommandException}. When a call returns, its change is
- * in the append log, if there is one, as the settings demand; the call throws an {@link
- * java.io.UncheckedIOException} when the log fails.
+ * <p>A call waits during CLIENT PAUSE, and is refused whenever a client's command would be, for
+ * example with NOREPLICAS, MASTERDOWN or BUSY. It then throws a {@link CommandException}. When a
+ * call returns, its change is in the append log, if there is one, as the settings demand; the call
+ * throws an {@link java.io.UncheckedIOException} when the log fails.
  */
 public final class Store {
   private final DirectAccess access;
@@ -124,7 +125,7 @@ public final class Store {
     try {
       return access.size();
     } catch (CommandError e) {
-      throw refusal(e, "DBSIZE", Bytes.EMPTY);
+      throw refusal(e, "DBSIZE", null);
     }
   }
 
@@ -132,7 +133,8 @@ public final class Store {
     return reply instanceof Long count && count == 1;
   }
 
-  private static CommandException refusal(RuntimeException cause, String operation, byte[] key) {
+  private static CommandException refusal(
+      RuntimeException cause, String operation, byte @Nullable [] key) {
     String reply = cause instanceof CommandError error ? error.getMessage() : Errors.OUT_OF_MEMORY;
     return CommandException.of(reply, operation, key);
   }

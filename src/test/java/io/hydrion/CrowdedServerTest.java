@@ -96,6 +96,13 @@ class CrowdedServerTest {
     IN_MULTI(Obstacle.NONE, resp("MULTI") + pipeline()),
     IN_MULTI_SHORT_COMMANDS(Obstacle.NONE, resp("MULTI") + resp("GET", "k").repeat(400)),
     BEHIND_SCRIPT(Obstacle.LOCKED_SHARD, pipeline()),
+    /**
+     * A command that locks shard by shard waits on a thread of its own, with a copy of its
+     * arguments.
+     */
+    SCAN_BEHIND_SCRIPT(
+        Obstacle.LOCKED_SHARD,
+        resp("SCAN", "0", "COUNT", "100000", "MATCH", "*" + "x".repeat(30 * KB))),
     QUEUED_SCRIPT(Obstacle.BUSY_THREADS, resp("EVAL", LOOP, "0", "x".repeat(30 * KB))),
     QUEUED_SHORT_SCRIPTS(Obstacle.BUSY_THREADS, resp("EVAL", LOOP, "0", "x").repeat(64)),
     PAUSED(Obstacle.PAUSE, pipeline()),

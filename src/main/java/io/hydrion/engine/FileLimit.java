@@ -73,8 +73,8 @@ final class FileLimit {
         changed ->
             settings.get(MAXCLIENTS) <= most
                 ? null
-                : "The operating system is not able to handle the specified number of clients, try"
-                    + " with "
+                : (most == byFiles ? "The operating system" : "The heap")
+                    + " is not able to handle the specified number of clients, try with "
                     + most);
     return most + AdmissionControl.RESERVED_CONNECTIONS + REFUSALS;
   }

@@ -39,6 +39,9 @@ public final class BackgroundWork {
    */
   private static final long CLOSE_MILLIS_MAX = 1000;
 
+  /** The estimated heap size of a waiting virtual thread. */
+  private static final int THREAD_BYTES = 2048;
+
   private final ServerContext context;
   private final CommandExecutor executor;
   private final WorkerPool workers;
@@ -93,7 +96,7 @@ public final class BackgroundWork {
             context.clock().nanos(),
             context.budget().work().reservation(Part.WAITING));
     // Keep the memory that the handler reserved until the background work ends.
-    job.memory.add(Math.max(command.memory(), request.memory().takeHandedOver()));
+    job.memory.add(THREAD_BYTES + Math.max(command.memory(), request.memory().takeHandedOver()));
 
     start(job, work);
   }
@@ -169,10 +172,11 @@ public final class BackgroundWork {
     }
     try (LockWaiter waiter = new LockWaiter()) {
       while (true) {
+        long busyPeriods = context.flags().busyPeriods();
         try {
           return finish(job, then, work.continuation());
         } catch (ShardBusyException busy) {
-          waiter.await(busy, () -> false);
+          waiter.await(busy, () -> context.flags().busyPeriods() != busyPeriods);
         } catch (PausedException paused) {
           waiter.close();
           context.pause().awaitNextRound(paused.round);

@@ -547,9 +547,10 @@ public final class CommandExecutor {
     }
     worker.readClock();
     String denial = hasBegun ? null : Authorization.refuse(session, request);
+    int waived = ServerFlags.BUSY | (hasBegun ? ServerFlags.LACKS_REPLICAS : 0);
     return denial != null
         ? denial
-        : serverFlags.refusal(request.command(), request.flags(), ServerFlags.BUSY);
+        : serverFlags.refusal(request.command(), request.flags(), waived);
   }
 
   /**

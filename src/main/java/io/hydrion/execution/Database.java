@@ -436,7 +436,10 @@ public final class Database implements AggregateValue.Owner {
     }
   }
 
-  /** Removes an existing key; the caller names the event ("del", "rename_from", ...). */
+  /**
+   * Removes an existing key, and signals that; the caller names the event ("del", "rename_from",
+   * ...).
+   */
   public void delete(Entry entry, String event) {
     signals.wakeReaders(entry);
     worker.stats().dirty++;

@@ -295,9 +295,15 @@ final class HandlerRunner {
       }
       replaceReply(session, out, length, drained, Errors.of(e));
     } catch (ShardBusyException busy) {
-      assert out.drained() == drained && request.suspension().mayOffload();
+      assert out.drained() == drained;
       out.truncate(length);
-      runAgainInBackground(request, handler, busy);
+      if (request.suspension().isRetry()) {
+        throw busy; // the command is in the background already, and waits there without a worker
+      } else if (context.budget().work().excess() > 0) {
+        out.error(NoMemoryException.WORK_ERROR); // waiting takes a copy of the command
+      } else {
+        runAgainInBackground(request, handler, busy);
+      }
     } catch (CommandError | BudgetException e) {
       replaceReply(session, out, length, drained, String.valueOf(e.getMessage()));
     } catch (TierException e) {

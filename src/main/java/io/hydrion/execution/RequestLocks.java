@@ -4,12 +4,10 @@ import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.store.Entry;
-import io.hydrion.store.LockWaiter;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ShardBusyException;
 import io.hydrion.util.ByteKey;
-import io.hydrion.util.NonBlockingThreads;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -49,7 +47,7 @@ public final class RequestLocks {
   /**
    * Runs an administrative task while no other command, transaction or script is running, as in
    * Redis. A nested command runs it at once, under the locks of its transaction. The command has no
-   * keys, and waits like {@link #beginStep}.
+   * keys, and its handler starts over if it has to wait.
    *
    * @throws CommandError if a script that it waits for makes the server BUSY
    */
@@ -57,21 +55,11 @@ public final class RequestLocks {
     if (request.isNested() || request.isReplaying()) {
       return task.get();
     }
-    try (LockWaiter waiter = new LockWaiter()) {
+    try {
+      worker.locks().holdAll(request.keyspace().allShards(), true);
+    } catch (ShardBusyException busy) {
       ServerFlags flags = worker.context().flags();
-      while (true) {
-        try {
-          worker.locks().holdAll(request.keyspace().allShards(), true);
-          break;
-        } catch (ShardBusyException busy) {
-          if (flags.isBusy()) {
-            throw new CommandError(flags.busyError());
-          } else if (NonBlockingThreads.isCurrent()) {
-            throw busy;
-          }
-          waiter.await(busy, flags::isBusy);
-        }
-      }
+      throw flags.isBusy() ? new CommandError(flags.busyError()) : busy;
     }
     try {
       worker.readClock();

@@ -50,6 +50,10 @@ final class RunningScripts {
   /** How long shutdown waits for scripts that have performed writes. */
   private static final long CLOSE_MILLIS = 1000;
 
+  private static final Comparator<ScriptRun> OLDEST_FIRST =
+      Comparator.comparingLong((ScriptRun run) -> run.beganNanos)
+          .thenComparingInt(run -> -run.checks);
+
   private final ServerContext context;
   private final CommandExecutor executor;
   private final Scheduler timers;
@@ -141,6 +145,7 @@ final class RunningScripts {
       found.tryKill(KILLED);
     }
     List<ScriptRun> runs = running();
+    runs.forEach(run -> run.checks = run.checks + 1);
     List<ScriptRun> overdue = runs.stream().filter(run -> millis(run) >= SHORT_MILLIS_MAX).toList();
     hasSeenSlow = !overdue.isEmpty();
     overdue.forEach(ScriptRun::tryAbandon);
@@ -217,7 +222,7 @@ final class RunningScripts {
 
   /** The longest-running script, or null if none is running. */
   private @Nullable ScriptRun oldest() {
-    return running().stream().min(Comparator.comparingLong(run -> run.beganNanos)).orElse(null);
+    return running().stream().min(OLDEST_FIRST).orElse(null);
   }
 
   /**
@@ -252,7 +257,7 @@ final class RunningScripts {
         .min(
             Comparator.comparing((ScriptRun run) -> !isOverdue(run))
                 .thenComparing(ScriptRun::hasWritten)
-                .thenComparingLong(run -> run.beganNanos))
+                .thenComparing(OLDEST_FIRST))
         .orElse(null);
   }
 

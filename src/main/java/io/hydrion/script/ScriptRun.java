@@ -27,6 +27,12 @@ final class ScriptRun {
   final byte[][] words;
 
   final long beganNanos;
+
+  /**
+   * How often the watchdog has seen this run. It orders runs while the server's clock stands still.
+   */
+  volatile int checks;
+
   final boolean isReadOnly;
 
   /**

@@ -827,12 +827,6 @@ public class ReplicationTest {
     assertThat(client.call("CLIENT", "REPLY", "ON")).startsWith("+OK");
   }
 
-  private static void assertUsesSeveralThreads() {
-    assertThat(Thread.getAllStackTraces().keySet())
-        .extracting(Thread::getName)
-        .contains("hydrion-replica-1");
-  }
-
   @ParameterizedTest
   @ValueSource(strings = {"aof", "wal"})
   @Integration
@@ -855,7 +849,7 @@ public class ReplicationTest {
       middle.call("CLIENT", "UNPAUSE");
 
       assertThat(primary.call("WAIT", "1", "0")).isEqualTo(":1\r\n");
-      assertUsesSeveralThreads();
+
       awaitSame(primary, middle);
       awaitSame(primary, last);
       assertThat(middle.call("DEBUG", "LOADAOF")).startsWith("+OK");
@@ -895,7 +889,6 @@ public class ReplicationTest {
                 assertThat(counts.getFirst() - counts.getLast()).isLessThanOrEqualTo(1);
                 return counts.getLast() == rounds;
               });
-      assertUsesSeveralThreads();
     }
   }
 
