@@ -340,7 +340,9 @@ class ChangesAreLoggedTest {
     Predicate<List<String>> succeeds =
         call -> tried.computeIfAbsent(List.copyOf(call), words -> checkSample(command, words));
     List<Call> calls = CommandSamples.calls(command, call -> succeeds.test(call.words()));
-    calls.forEach(call -> succeeds.test(call.words()));
+    for (var call : calls) {
+      var unused = succeeds.test(call.words());
+    }
     List<String> words = new ArrayList<>(calls.getFirst().words());
     Set<String> names = new TreeSet<>(data.keySet().stream().map(Key::name).toList());
     int at = words.stream().filter(names::contains).findFirst().map(words::indexOf).orElse(0);
@@ -348,7 +350,7 @@ class ChangesAreLoggedTest {
       names.add("other");
       for (String name : names) {
         words.set(at, name);
-        succeeds.test(words);
+        var unused = succeeds.test(words);
       }
     }
   }
