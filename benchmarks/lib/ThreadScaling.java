@@ -5,6 +5,7 @@ import io.hydrion.engine.Server;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.dispatch.InputBatch;
 import io.hydrion.execution.session.ClientOutput;
+import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.persistence.log.LogFailure;
