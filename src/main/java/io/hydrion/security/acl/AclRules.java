@@ -13,6 +13,8 @@ import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.function.ToIntFunction;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** A user's credentials and ACL permissions. Never modified after being assigned to the user. */
@@ -146,9 +148,26 @@ public final class AclRules {
     AclSelector selector = newSelector();
     List<String> words = QuotedWords.split(rules);
     for (String rule : words == null ? List.<String>of() : words) {
+      if (rule.isEmpty()) {
+        throw RuleException.syntax();
+      }
       selector.apply(rule);
     }
     return selector;
+  }
+
+  /**
+   * Formats a selector as one rule. Within its parentheses, quotes have a meaning, and a word that
+   * ends in a parenthesis would close it. Such words are therefore quoted.
+   */
+  private static String inParentheses(AclSelector selector) {
+    return Stream.of(selector.toString().split(" ", -1))
+        .map(
+            word ->
+                word.contains("\"") || word.contains("'") || word.endsWith(")")
+                    ? QuotedWords.quote(word)
+                    : word)
+        .collect(Collectors.joining(" ", "(", ")"));
   }
 
   // ---- passwords
@@ -336,7 +355,7 @@ public final class AclRules {
   /** Returns the user's ACL rules, one per line, without passwords and login flags. */
   public String permissions() {
     StringBuilder rules = new StringBuilder(root.toString().replace(' ', '\n'));
-    selectors.forEach(selector -> rules.append("\n(").append(selector).append(')'));
+    selectors.forEach(selector -> rules.append('\n').append(inParentheses(selector)));
     return rules.toString();
   }
 
@@ -349,7 +368,7 @@ public final class AclRules {
     List<String> parts = new ArrayList<>(flags());
     passwords.forEach(hash -> parts.add("#" + hash));
     parts.add(root.toString());
-    selectors.forEach(selector -> parts.add("(" + selector + ")"));
+    selectors.forEach(selector -> parts.add(inParentheses(selector)));
     return String.join(" ", parts);
   }
 }

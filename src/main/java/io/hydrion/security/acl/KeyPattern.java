@@ -65,7 +65,8 @@ final class KeyPattern {
     return switch (access) {
       case READ -> "%R~" + text;
       case WRITE -> "%W~" + text;
-      default -> "~" + text;
+      // The rule ~* is not a pattern like the others: no further pattern may follow it.
+      default -> (text.equals("*") ? "%RW~" : "~") + text;
     };
   }
 

@@ -30,6 +30,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.ToIntFunction;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -41,6 +42,7 @@ import org.slf4j.LoggerFactory;
 public final class Users {
   private static final Logger LOG = LoggerFactory.getLogger(Users.class);
   private static final String DEFAULT = "default";
+  private static final Pattern OUTER_BLANKS = Pattern.compile("\\A[ \\t\\r]+|[ \\t\\r]+\\z");
 
   /** The name with which other nodes log in. No user can have it, as it contains a space. */
   public static final String NODE = "cluster node";
@@ -471,8 +473,9 @@ public final class Users {
     int number = 0;
     for (String line : content.split("\n", -1)) {
       number++;
-      if (!line.isBlank()) {
-        loadLine(line.strip(), name + ":" + number, number, loaded, errors);
+      String trimmed = OUTER_BLANKS.matcher(line).replaceAll("");
+      if (!trimmed.isEmpty()) {
+        loadLine(trimmed, name + ":" + number, number, loaded, errors);
       }
     }
     if (!errors.isEmpty()) {
@@ -486,11 +489,8 @@ public final class Users {
 
   private void loadLine(
       String line, String where, int number, Map<String, AclRules> to, StringBuilder errors) {
-    List<String> words = QuotedWords.split(line);
-    if (words == null) {
-      errors.append(where).append(": unbalanced quotes in acl line. ");
-      return;
-    }
+    // As in Redis, an ACL file has no quoting: its lines are those of ACL LIST.
+    List<String> words = List.of(line.split(" ", -1));
     if (words.size() < 2 || !words.getFirst().equals("user")) {
       errors.append(where).append(" should start with user keyword followed by the username. ");
       return;
