@@ -81,6 +81,16 @@ abstract class Kind {
     return QuotedWords.quote(ConfigText.toByteString(text));
   }
 
+  /**
+   * Encodes the words of a {@linkplain #multiArgument list}, with one character per byte. As in
+   * Redis, the loader splits a single argument a second time, so that one gets quotes of its own.
+   */
+  static List<String> arguments(List<?> words) {
+    List<String> bytes =
+        words.stream().map(word -> ConfigText.toByteString(word.toString())).toList();
+    return bytes.size() == 1 ? List.of(QuotedWords.join(bytes)) : bytes;
+  }
+
   /** The kind of a configuration statement, such as {@code include}, that has no stored value. */
   static final class Statement extends Kind {
     @Override

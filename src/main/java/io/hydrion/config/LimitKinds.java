@@ -1,6 +1,7 @@
 package io.hydrion.config;
 
 import io.hydrion.config.value.Cidr;
+import io.hydrion.util.text.QuotedWords;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -61,8 +62,9 @@ final class LimitKinds {
         sink.drop(name);
       } else {
         String words =
-            ((List<?>) value)
-                .stream().map(word -> quote(word.toString())).collect(Collectors.joining(" "));
+            arguments((List<?>) value).stream()
+                .map(QuotedWords::quote)
+                .collect(Collectors.joining(" "));
         sink.line(name, name + " " + words, true);
       }
     }

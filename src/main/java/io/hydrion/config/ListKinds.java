@@ -6,7 +6,6 @@ import io.hydrion.config.value.OutputBufferLimits.Limit;
 import io.hydrion.config.value.SavePoint;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.CNumbers;
-import io.hydrion.util.text.ConfigText;
 import io.hydrion.util.text.DoubleText;
 import io.hydrion.util.text.QuotedWords;
 import java.math.BigDecimal;
@@ -220,7 +219,7 @@ final class ListKinds {
       if (value.equals(byDefault)) {
         sink.drop(name);
       } else {
-        List<String> words = addresses(value).stream().map(ConfigText::toByteString).toList();
+        List<String> words = arguments(addresses(value));
         sink.line(name, name + " " + (words.isEmpty() ? "\"\"" : QuotedWords.join(words)), true);
       }
     }
@@ -253,7 +252,10 @@ final class ListKinds {
       if (value.equals("")) {
         sink.drop(name);
       } else {
-        sink.line(name, name + " " + value, true);
+        String text = (String) value;
+        int space = text.lastIndexOf(' ');
+        List<String> words = List.of(text.substring(0, space), text.substring(space + 1));
+        sink.line(name, name + " " + QuotedWords.join(arguments(words)), true);
       }
     }
   }
