@@ -42,16 +42,9 @@ final class KeyPattern {
     return (access & wanted) == wanted;
   }
 
-  /**
-   * Returns whether this pattern matches every key with the given prefix. That holds if it matches
-   * the prefix and ends in an asterisk that is neither escaped nor within brackets.
-   */
+  /** Returns whether this pattern matches every key with the given prefix. */
   boolean matchesAllAfter(String prefix) {
-    return text.endsWith("*")
-        && !text.endsWith("\\*")
-        && !text.contains("\\]")
-        && text.lastIndexOf('[') <= text.lastIndexOf(']')
-        && (text.equals("*") || Glob.matches(bytes, Bytes.of(prefix)));
+    return Glob.matchesAllWithPrefix(bytes, Bytes.of(prefix));
   }
 
   /** Returns the same key pattern with additional access bits. */

@@ -160,6 +160,27 @@ public final class Glob {
     return found == negated ? ~next : next;
   }
 
+  /**
+   * Whether a pattern is certain to match every non-empty text that begins with a prefix. That
+   * holds if its last element is the wildcard {@code *}, and it matches the prefix itself.
+   */
+  public static boolean matchesAllWithPrefix(byte[] pattern, byte[] prefix) {
+    boolean endsWithStar = false;
+    boolean hasOnlyStars = true;
+    int p = 0;
+    while (p < pattern.length) {
+      endsWithStar = pattern[p] == '*';
+      hasOnlyStars &= endsWithStar;
+      if (pattern[p] == '[') {
+        int next = matchClass(pattern, p + 1, pattern.length, (byte) 0, false);
+        p = Math.max(next, ~next);
+      } else {
+        p += pattern[p] == '\\' ? 2 : 1;
+      }
+    }
+    return endsWithStar && (hasOnlyStars || matches(pattern, prefix));
+  }
+
   /** Whether a string contains wildcards. */
   public static boolean isPattern(String text) {
     return text.indexOf('*') >= 0 || text.indexOf('?') >= 0 || text.indexOf('[') >= 0;

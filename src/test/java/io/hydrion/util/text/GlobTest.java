@@ -140,4 +140,30 @@ class GlobTest {
     String after = m.isEmpty() ? "" : m.substring(1);
     return in != not && naive(after, rest);
   }
+
+  @Test
+  void matchesAllWithPrefix_impliesThatLongerTextsMatch() {
+    Random random = new Random(TestSeed.get());
+    int covered = 0;
+    for (int i = 0; i < 100_000; i++) {
+      String pattern = draw(random, "a:[]-^\\*?", 6) + "*";
+      String prefix = draw(random, "a:]-\\*", 3);
+      if (Glob.matchesAllWithPrefix(Bytes.of(pattern), Bytes.of(prefix))) {
+        covered++;
+        assertThat(matches(pattern, prefix + draw(random, "a:]*", 2) + "z"))
+            .as("%s after %s", pattern, prefix)
+            .isTrue();
+      }
+    }
+    assertThat(covered).isGreaterThan(1000);
+    assertThat(Glob.matchesAllWithPrefix(Bytes.of("[\\]]\\\\*"), Bytes.of("]\\"))).isTrue();
+  }
+
+  private static String draw(Random random, String letters, int lengthMax) {
+    StringBuilder text = new StringBuilder();
+    for (int i = random.nextInt(lengthMax + 1); i > 0; i--) {
+      text.append(letters.charAt(random.nextInt(letters.length())));
+    }
+    return text.toString();
+  }
 }
