@@ -52,7 +52,11 @@ public final class RedisRoutes implements Routes {
 
   private void command(RoutingContext context) {
     Exchange exchange = Exchange.begin(context, gateway);
-    exchange.borrowBody(body -> runOne(exchange, JsonCommandParser.command(body)));
+    exchange.borrowBody(
+        body -> {
+          OutputBuffer command = JsonCommandParser.command(body);
+          StoreRoutes.inStore(exchange, () -> runOne(exchange, command));
+        });
   }
 
   private void path(RoutingContext context) {
@@ -164,18 +168,21 @@ public final class RedisRoutes implements Routes {
         body -> {
           OutputBuffer commands = new OutputBuffer(body.length() + 64);
           int count = JsonCommandParser.commands(body, commands, true);
-          // Run MULTI on its own first. If it is renamed or forbidden, the commands must not run
-          // outside a transaction.
-          exchange.run(
-              new OutputBuffer(32).command("MULTI"),
-              begun -> {
-                JsonReplyWriter reply = new JsonReplyWriter(begun, new OutputBuffer(0), false);
-                if (reply.isError()) {
-                  throw new HttpException(400, reply.error());
-                }
-                exchange.run(
-                    commands, queued -> finish(exchange, isBase64, refusal(queued, count)));
-              });
+          StoreRoutes.inStore(exchange, () -> queue(exchange, isBase64, commands, count));
+        });
+  }
+
+  private static void queue(Exchange exchange, boolean isBase64, OutputBuffer commands, int count) {
+    // Run MULTI on its own first. If it is renamed or forbidden, the commands must not run outside
+    // a transaction.
+    exchange.run(
+        new OutputBuffer(32).command("MULTI"),
+        begun -> {
+          JsonReplyWriter reply = new JsonReplyWriter(begun, new OutputBuffer(0), false);
+          if (reply.isError()) {
+            throw new HttpException(400, reply.error());
+          }
+          exchange.run(commands, queued -> finish(exchange, isBase64, refusal(queued, count)));
         });
   }
 

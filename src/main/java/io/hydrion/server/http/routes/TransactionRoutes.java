@@ -74,13 +74,19 @@ public final class TransactionRoutes implements Routes {
           if (operations.isEmpty()) {
             exchange.respondJson(200, new OutputBuffer(16).add("{\"results\":[]}"));
           } else {
-            exchange.run(
-                script(operations, values),
-                replies -> {
-                  respond(exchange, operations, values, replies);
-                  values.release();
-                });
+            OutputBuffer script = script(operations, values);
+            StoreRoutes.inStore(exchange, () -> run(exchange, script, operations, values));
           }
+        });
+  }
+
+  private static void run(
+      Exchange exchange, OutputBuffer script, List<Operation> operations, OutputBuffer values) {
+    exchange.run(
+        script,
+        replies -> {
+          respond(exchange, operations, values, replies);
+          values.release();
         });
   }
 

@@ -81,6 +81,22 @@ class StoreRoutesTest {
   }
 
   @Test
+  void commands_runInTheStoreThatIsNamed_orNowhere() {
+    for (String request :
+        new String[] {
+          "POST /?store=%s ['SET','a',1]",
+          "POST /pipeline?store=%s [['SET','b',1]]",
+          "POST /multi-exec?store=%s [['SET','c',1]]",
+          "POST /v1/execute?store=%s {'commands':[{'cmd_type':'SET','key':'d','value':'1'}]}"
+        }) {
+      assertThat(send(request.replace("%s", "own"))).as(request).startsWith("200");
+      assertThat(send(request.replace("%s", "missing"))).as(request).startsWith("404");
+    }
+    assertThat(send("GET /stores/own")).contains("'keys':4,");
+    assertThat(send("POST / ['DBSIZE']")).isEqualTo("200 {'result':0}");
+  }
+
+  @Test
   void tenant_reachesOnlyItsStore() {
     send("PUT /cache/k text");
     send("PUT /cache/k?store=other text");
