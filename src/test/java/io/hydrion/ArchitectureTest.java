@@ -24,6 +24,8 @@ import io.hydrion.memory.Copies;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.Reservation;
 import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.security.acl.AclLog;
+import io.hydrion.security.acl.Denial;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ShardLocks;
@@ -357,6 +359,25 @@ class ArchitectureTest {
         .filter(other -> other.getName().matches("equals.*|contains.*|(starts|ends)With"))
         .map(other -> other.getLineNumber() - call.getLineNumber())
         .anyMatch(distance -> distance == 0 || distance == 1);
+  }
+
+  /** An error that is created elsewhere would be missing from the ACL log and the audit log. */
+  @Test
+  void denials_comeOnlyFromAuthorization() throws IOException {
+    List<String> names = new ArrayList<>();
+    try (Stream<Path> files = Files.walk(Path.of("src/main/java"))) {
+      for (Path file : files.filter(Files::isRegularFile).toList()) {
+        if (Files.readString(file).contains("\"NOPERM ")) {
+          names.add(file.getFileName().toString());
+        }
+      }
+    }
+    // EXEC has its own wording for a denial that Authorization has recorded.
+    assertThat(names).containsOnly("Authorization.java", "Transactions.java");
+    assertNoUse(
+        (from, to) ->
+            isIn(from, "module")
+                && (to.isEquivalentTo(AclLog.class) || to.isEquivalentTo(Denial.class)));
   }
 
   @Test

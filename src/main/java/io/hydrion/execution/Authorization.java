@@ -2,6 +2,7 @@ package io.hydrion.execution;
 
 import static java.util.Objects.requireNonNull;
 
+import io.hydrion.execution.context.ClientControls;
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.spec.Arguments;
@@ -11,15 +12,23 @@ import io.hydrion.security.acl.AclLog;
 import io.hydrion.security.acl.Denial;
 import io.hydrion.security.acl.KeyPermission;
 import io.hydrion.security.acl.User;
+import io.hydrion.security.audit.Actor;
+import io.hydrion.security.audit.AuditLog;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.util.Bytes;
 import java.util.List;
 import java.util.function.IntPredicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Checks commands against the permissions of their client's user, and logs what is refused. */
+/**
+ * Checks commands against the permissions of their client's user, and records every denial in the
+ * ACL log and the audit log. A handler that refuses something throws an error that it gets here.
+ */
 public final class Authorization {
+  private static final String KEY_DENIED = "No permissions to access a key";
+
   private Authorization() {}
 
   /**
@@ -39,22 +48,18 @@ public final class Authorization {
     }
     Denial denial = user.check(request.command(), request, database);
     if (denial != null) {
-      int i = denial.argument();
-      String object =
-          i == 0
-              ? request.command().fullName()
-              : Bytes.string(
-                  request.bytes(i),
-                  request.offset(i),
-                  Math.min(request.length(i), AclLog.TEXT_MAX + 1));
-      log(session, request, denial.reason(), context, object, user.name());
-      request
-          .worker()
-          .context()
-          .audit()
-          .denied(session.actor(), denial.reason().auditName(), request.command().fullName());
+      String object = objectOf(denial, request.command(), request);
+      recordDenial(session, request, denial.reason(), context, object);
     }
     return denial;
+  }
+
+  private static String objectOf(Denial denial, CommandSpec command, Arguments call) {
+    int i = denial.argument();
+    return i == 0
+        ? command.fullName()
+        : Bytes.string(
+            call.bytes(i), call.offset(i), Math.min(call.length(i), AclLog.TEXT_MAX + 1));
   }
 
   /**
@@ -70,6 +75,110 @@ public final class Authorization {
     }
     Denial denial = check(session, request, session.nextDatabase(), contextOf(session));
     return denial == null ? null : "NOPERM " + describe(denial, session, request);
+  }
+
+  /**
+   * As {@link #refuse(Session, Request)}, for a request that does a command's work in database 0
+   * without running the command, as gRPC calls do.
+   *
+   * @param prefix the request also reads all keys with this prefix; null if it reads no others
+   */
+  public static @Nullable String refuse(
+      ClientControls controls,
+      Actor actor,
+      User user,
+      CommandSpec command,
+      Arguments call,
+      @Nullable String prefix,
+      long nowMillis) {
+    Denial denial = user.check(command, call, 0);
+    String object;
+    if (denial != null) {
+      object = objectOf(denial, command, call);
+    } else if (prefix != null && !user.keys(command, call, 0, false).allowsPrefix(prefix)) {
+      denial = new Denial(Denial.Reason.KEY, 0);
+      object = prefix + "*";
+    } else {
+      return null;
+    }
+    Supplier<String> client = () -> "addr=" + actor.address();
+    AclLog log = controls.users().log();
+    log.add(denial.reason(), AclLog.Context.TOPLEVEL, object, user.name(), client, nowMillis);
+    controls.audit().denied(actor, denial.reason().auditName(), command.fullName());
+    return "NOPERM " + denial.describe(user.name(), command.fullName(), "");
+  }
+
+  /**
+   * Returns the error for a key that a command has found by itself, and its user may not access.
+   */
+  public static CommandError keyDenied(String key) {
+    return keyDenied(key, KEY_DENIED);
+  }
+
+  /**
+   * As {@link #keyDenied(String)}, with the command's own message.
+   *
+   * @param key the key or pattern for the ACL log, with one character per byte
+   * @param message the error without its code
+   */
+  public static CommandError keyDenied(String key, String message) {
+    return new PermissionError("NOPERM " + message, Denial.Reason.KEY, key);
+  }
+
+  /** Returns the error for a form of a command that is not open to the client. */
+  public static CommandError commandDenied(Request request, String message) {
+    return new PermissionError(
+        "NOPERM " + message, Denial.Reason.COMMAND, request.command().fullName());
+  }
+
+  /** Checks the permission for a name that is guarded like a key, but is not among the keys. */
+  public static void requireKey(KeyPermission permission, byte[] key) {
+    if (!permission.allows(key, 0, key.length)) {
+      throw keyDenied(Bytes.string(key));
+    }
+  }
+
+  /** Checks the permission for all keys with a prefix, which has one character per byte. */
+  public static void requirePrefix(KeyPermission permission, String prefix) {
+    requirePrefix(permission, prefix, KEY_DENIED);
+  }
+
+  /** As {@link #requirePrefix(KeyPermission, String)}, with the command's own message. */
+  public static void requirePrefix(KeyPermission permission, String prefix, String message) {
+    if (!permission.allowsPrefix(prefix)) {
+      throw keyDenied(prefix + "*", message);
+    }
+  }
+
+  /**
+   * Checks that the client may read every key.
+   *
+   * @param reply the error, with its code
+   */
+  public static void requireAllKeys(Request request, String reply) {
+    if (!keys(request, false).allowsAll()) {
+      throw new PermissionError(reply, Denial.Reason.KEY, "*");
+    }
+  }
+
+  /** Records the denial that has ended a command's handler. */
+  static void recordDenial(Request request, PermissionError error) {
+    AclLog.Context context =
+        request.isCalledByScript()
+            ? AclLog.Context.LUA
+            : request.isNested() ? AclLog.Context.MULTI : AclLog.Context.TOPLEVEL;
+    recordDenial(request.client(), request, error.reason, context, error.object);
+  }
+
+  private static void recordDenial(
+      Session session,
+      Request request,
+      Denial.Reason reason,
+      AclLog.Context context,
+      String object) {
+    log(session, request, reason, context, object, session.auth().user());
+    AuditLog audit = request.worker().context().audit();
+    audit.denied(session.actor(), reason.auditName(), request.command().fullName());
   }
 
   /** Logs that a client could not log in. */
@@ -137,7 +246,8 @@ public final class Authorization {
     int database = request.db().index();
     Denial denial = user.check(command, withoutKeys, database);
     if (denial != null) {
-      throw new CommandError("NOPERM " + denial.describe(user.name(), name, ""));
+      throw new PermissionError(
+          "NOPERM " + denial.describe(user.name(), name, ""), denial.reason(), name);
     }
     return user.keys(command, withoutKeys, database, false);
   }
@@ -164,11 +274,12 @@ public final class Authorization {
    */
   public static void requireLinkedKeys(Request request, Partition partition, Entry entry) {
     if (entry.isObject()) {
-      List<String> links =
-          partition.object(entry).links().stream().map(key -> Bytes.string(key.bytes())).toList();
-      if (!links.stream().allMatch(keys(request, true)::allowsPrefix)) {
-        throw new CommandError("NOPERM The value links to a key that the user may not access");
-      }
+      KeyPermission permission = keys(request, true);
+      String message = "The value links to a key that the user may not access";
+      partition
+          .object(entry)
+          .links()
+          .forEach(key -> requirePrefix(permission, Bytes.string(key.bytes()), message));
     }
   }
 
@@ -182,7 +293,10 @@ public final class Authorization {
         && user.isLimited()
         && !request.isReplaying()
         && !user.mayUseDatabases(request.command(), request, request.db().index())) {
-      throw new CommandError("NOPERM " + describe(Denial.DATABASE, request.session(), request));
+      throw new PermissionError(
+          "NOPERM " + describe(Denial.DATABASE, request.session(), request),
+          Denial.Reason.DATABASE,
+          request.command().fullName());
     }
   }
 

@@ -304,6 +304,9 @@ final class HandlerRunner {
       } else {
         runAgainInBackground(request, handler, busy);
       }
+    } catch (PermissionError e) {
+      replaceReply(session, out, length, drained, e.getMessage());
+      Authorization.recordDenial(request, e);
     } catch (CommandError | BudgetException e) {
       replaceReply(session, out, length, drained, String.valueOf(e.getMessage()));
     } catch (TierException e) {

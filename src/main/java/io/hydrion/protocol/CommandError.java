@@ -3,7 +3,7 @@ package io.hydrion.protocol;
 import java.util.Objects;
 
 /** Ends a command with an error reply. It has no stack trace, so it is cheap to throw. */
-public final class CommandError extends RuntimeException {
+public class CommandError extends RuntimeException {
   private static final long serialVersionUID = 1;
 
   /**

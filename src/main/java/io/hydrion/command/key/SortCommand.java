@@ -201,8 +201,8 @@ public final class SortCommand {
       if (!by.isConstant() && isElsewhere(by)) {
         throw new CommandError("ERR BY option of SORT" + DENIED);
       }
-      if (!by.isConstant() && !Authorization.keys(request, false).allowsAll()) {
-        throw new CommandError("ERR BY option of SORT" + NO_PERMISSION);
+      if (!by.isConstant()) {
+        Authorization.requireAllKeys(request, "ERR BY option of SORT" + NO_PERMISSION);
       }
       sorts &= !by.isConstant(); // a later BY cannot turn sorting back on
       return 1;
@@ -216,9 +216,7 @@ public final class SortCommand {
       if (!pattern.isElement() && isElsewhere(pattern)) {
         throw new CommandError("ERR GET option of SORT" + DENIED);
       }
-      if (!Authorization.keys(request, false).allowsAll()) {
-        throw new CommandError("ERR GET option of SORT" + NO_PERMISSION);
-      }
+      Authorization.requireAllKeys(request, "ERR GET option of SORT" + NO_PERMISSION);
       wanted.add(pattern);
       return 1;
     }

@@ -10,6 +10,7 @@ import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.durability.DatasetLoader;
+import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
@@ -307,7 +308,8 @@ public final class ReplicationCommands {
     if (!request.suspension().mayBlock()
         || node.isLimited()
         || !request.settings().isReplicationGroup()) {
-      throw new CommandError("NOPERM Only a node of a replication group may relay a client");
+      throw Authorization.commandDenied(
+          request, "Only a node of a replication group may relay a client");
     }
     // Clients on another machine never get the privileges of local ones.
     boolean isLoopback = request.is(4, "true") && node.addresses().isLoopback();
@@ -334,7 +336,8 @@ public final class ReplicationCommands {
     Session session = request.session();
     if (!request.suspension().mayBlock()
         || (session.isLimited() && session.peer() != Session.Peer.NODE)) {
-      throw new CommandError("NOPERM Only a node of the cluster may act for other users");
+      throw Authorization.commandDenied(
+          request, "Only a node of the cluster may act for other users");
     }
     try {
       session.auth().login(context.users().guest(request.text(2), request.text(3)));

@@ -278,9 +278,8 @@ public final class EventCommands {
    * prefix.
    */
   private static void requirePrefix(Request request, String prefix, boolean writes) {
-    if (!Authorization.keys(request, writes).allowsPrefix(Bytes.string(Bytes.utf8(prefix)))) {
-      throw new CommandError("NOPERM No permissions to access a key");
-    }
+    Authorization.requirePrefix(
+        Authorization.keys(request, writes), Bytes.string(Bytes.utf8(prefix)));
   }
 
   private void read(Request request, @Nullable String stream, int firstOption) {

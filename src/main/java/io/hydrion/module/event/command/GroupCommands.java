@@ -370,7 +370,11 @@ final class GroupCommands {
               && (stream == null
                   ? keys.allowsPrefix(Bytes.string(Bytes.utf8(group.prefix())))
                   : allows(keys, stream));
-        });
+        },
+        group ->
+            Authorization.keyDenied(
+                Bytes.string(Bytes.utf8(group)),
+                "No permissions to read the group's event streams"));
   }
 
   private static boolean allows(KeyPermission keys, String name) {

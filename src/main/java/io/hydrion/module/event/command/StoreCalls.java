@@ -8,6 +8,7 @@ import io.hydrion.module.event.service.EventService.Operation;
 import io.hydrion.module.event.store.ReadMemory.Held;
 import io.hydrion.module.event.store.ReadMemory.Reader;
 import io.hydrion.module.event.store.StoreReads;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
@@ -60,10 +61,12 @@ final class StoreCalls {
               }
             },
             (again, out) -> {
-              if (done.isCompletedExceptionally()) {
-                out.error(EventReplies.error(done.exceptionNow()));
-              } else {
+              if (!done.isCompletedExceptionally()) {
                 finish.run(again, out, done.join());
+              } else if (done.exceptionNow() instanceof CommandError error) {
+                throw error;
+              } else {
+                out.error(EventReplies.error(done.exceptionNow()));
               }
             },
             () -> {

@@ -19,6 +19,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
@@ -26,8 +27,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The consumer groups of an event store. Operations block until their effect is as durable as an
- * acknowledged event. They throw {@link GroupException} for an unknown or forbidden group, and fail
- * like an append if the store refuses the write. Thread-safe.
+ * acknowledged event. They throw {@link GroupException} for an unknown group, and fail like an
+ * append if the store refuses the write. Thread-safe.
  */
 public final class EventGroups {
   /** The start of a group that reads only new events. */
@@ -50,11 +51,13 @@ public final class EventGroups {
    * The client of an operation.
    *
    * @param mayUse whether it has the permissions for a group and its events
+   * @param denial creates the exception for the name of a group that it may not use
    */
-  public record Caller(Reader reader, Predicate<GroupSettings> mayUse) {
+  public record Caller(
+      Reader reader, Predicate<GroupSettings> mayUse, Function<String, RuntimeException> denial) {
     /** The server itself. */
     public static final Caller INTERNAL =
-        new Caller(new Reader(List.of(), () -> true), any -> true);
+        new Caller(new Reader(List.of(), () -> true), any -> true, IllegalStateException::new);
   }
 
   /**
@@ -167,7 +170,7 @@ public final class EventGroups {
     if (state == null || !state.settings.name().equals(name)) {
       throw noGroup();
     } else if (!caller.mayUse.test(state.settings)) {
-      throw new GroupException("NOPERM No permissions to read the group's event streams");
+      throw caller.denial.apply(name);
     }
     return state;
   }

@@ -1,17 +1,15 @@
 package io.hydrion.module.event.http;
 
+import io.hydrion.execution.Authorization;
 import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.module.event.segment.EventRecord;
 import io.hydrion.protocol.spec.Arguments;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.WordArguments;
-import io.hydrion.security.acl.AclLog;
-import io.hydrion.security.acl.Denial;
 import io.hydrion.security.acl.User;
 import io.hydrion.server.Backend;
 import io.hydrion.server.http.Exchange;
-import io.hydrion.server.http.HttpClientConnection;
 import io.hydrion.util.Bytes;
 import io.vertx.ext.web.handler.HttpException;
 import java.util.List;
@@ -97,27 +95,17 @@ enum EventPermission {
     Arguments call =
         new WordArguments(
             subcommand.isEmpty() ? List.of(name, key) : List.of(name, subcommand, key));
-    Denial denial = user.check(command, call, 0);
-    if (denial == null
-        && stream == null
-        && !user.keys(command, call, 0, false).allowsPrefix(Bytes.string(Bytes.utf8(prefix)))) {
-      denial = new Denial(Denial.Reason.KEY, 0);
-    }
-    if (denial != null) {
-      AclLog log = backend.controls().users().log();
-      log.add(
-          denial.reason(),
-          AclLog.Context.TOPLEVEL,
-          denial.argument() == 0 ? command.fullName() : key,
-          user.name(),
-          () -> "addr=" + HttpClientConnection.of(exchange.request()).address(),
-          backend.clock().millis());
-      backend
-          .controls()
-          .audit()
-          .denied(exchange.actor(), denial.reason().auditName(), command.fullName());
-      throw new HttpException(
-          403, "NOPERM " + denial.describe(user.name(), command.fullName(), ""));
+    String error =
+        Authorization.refuse(
+            backend.controls(),
+            exchange.actor(),
+            user,
+            command,
+            call,
+            stream == null ? Bytes.string(Bytes.utf8(prefix)) : null,
+            backend.clock().millis());
+    if (error != null) {
+      throw new HttpException(403, error);
     }
   }
 

@@ -14,6 +14,7 @@ import io.hydrion.module.ModuleContext;
 import io.hydrion.module.search.schema.IndexDefinition;
 import io.hydrion.module.search.schema.IndexOptions;
 import io.hydrion.protocol.CommandError;
+import io.hydrion.security.acl.KeyPermission;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.store.catalog.CatalogEntry;
@@ -166,9 +167,10 @@ final class Indexes implements KeyListener {
   }
 
   static void requireAccess(Request request, List<String> prefixes, boolean writes) {
-    if (!prefixes.stream().allMatch(Authorization.keys(request, writes)::allowsPrefix)) {
-      throw new CommandError(
-          "NOPERM User does not have the required permissions to query the index");
+    KeyPermission permission = Authorization.keys(request, writes);
+    for (String prefix : prefixes) {
+      Authorization.requirePrefix(
+          permission, prefix, "User does not have the required permissions to query the index");
     }
   }
 

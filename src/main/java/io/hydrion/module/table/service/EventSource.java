@@ -45,13 +45,12 @@ final class EventSource implements LiveSource {
     this.events = events;
     flow = request.session().auth().flow();
     selection = selection(pattern);
-    boolean isAllowed =
-        selection.stream() == null
-            ? Authorization.keysOf(request, "event.readall")
-                .allowsPrefix(Bytes.string(pattern, 0, pattern.length - 1))
-            : Authorization.keysOf(request, "event.read").allows(pattern, 0, pattern.length);
-    if (!isAllowed) {
-      throw TableAccess.keyDenied();
+    if (selection.stream() == null) {
+      Authorization.requirePrefix(
+          Authorization.keysOf(request, "event.readall"),
+          Bytes.string(pattern, 0, pattern.length - 1));
+    } else {
+      Authorization.requireKey(Authorization.keysOf(request, "event.read"), pattern);
     }
   }
 

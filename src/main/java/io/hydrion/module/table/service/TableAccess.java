@@ -2,6 +2,7 @@ package io.hydrion.module.table.service;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.session.DatabaseKey;
@@ -50,19 +51,9 @@ public final class TableAccess {
     return new CommandError(Bytes.string(Bytes.utf8(e.reply())));
   }
 
-  /**
-   * Returns the error for a key that is not among a command's arguments, and that ACL rules deny.
-   */
-  static CommandError keyDenied() {
-    return new CommandError("NOPERM No permissions to access a key");
-  }
-
   /** Checks the permission for a table or view that is not among a command's keys. */
   static void require(KeyPermission permission, String name) {
-    byte[] key = Bytes.utf8(name);
-    if (!permission.allows(key, 0, key.length)) {
-      throw keyDenied();
-    }
+    Authorization.requireKey(permission, Bytes.utf8(name));
   }
 
   /** Whether a key argument is the name of a view. */

@@ -47,7 +47,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SeriesSearch {
   private static final String DENIED =
-      "NOPERM TSDB: current user doesn't have read permission to one or more keys that match the"
+      "TSDB: current user doesn't have read permission to one or more keys that match the"
           + " specified filter";
 
   /** How many series are read under a lock at a time. */
@@ -307,7 +307,7 @@ public final class SeriesSearch {
         if (reading.skipsDenied()) {
           return;
         }
-        throw new CommandError(DENIED);
+        throw Authorization.keyDenied(key.toString(), DENIED);
       }
       @Nullable Sample[] latest = {null};
       ByteKey name = series.source();
