@@ -45,6 +45,7 @@ public final class CommandSpec {
   private final int element;
   private final @Nullable String deprecatedSince;
   private final @Nullable String replacedBy;
+  private final @Nullable String variantOf;
   private final @Nullable CommandSpec parent;
   private final Map<String, CommandSpec> subcommands = new LinkedHashMap<>();
   private final int firstKey;
@@ -89,6 +90,7 @@ public final class CommandSpec {
     element = b.element;
     deprecatedSince = b.deprecatedSince;
     replacedBy = b.replacedBy;
+    variantOf = b.variantOf;
     categories = categories(b.categories, flags);
     int first = 0;
     int last = 0;
@@ -388,6 +390,11 @@ public final class CommandSpec {
     return replacedBy;
   }
 
+  /** The lower-case name of the command whose work this one does under another name, or null. */
+  public @Nullable String variantOf() {
+    return variantOf;
+  }
+
   public @Nullable CommandSpec parent() {
     return parent;
   }
@@ -504,6 +511,7 @@ public final class CommandSpec {
     private int element;
     private @Nullable String deprecatedSince;
     private @Nullable String replacedBy;
+    private @Nullable String variantOf;
 
     /**
      * @param parent the container of a subcommand
@@ -654,6 +662,15 @@ public final class CommandSpec {
     public B deprecated(String version, String replacement) {
       deprecatedSince = version;
       replacedBy = replacement;
+      return self();
+    }
+
+    /**
+     * Declares that the command does the work of another one under a name that users do not know.
+     * An ACL rule that names the other command then applies to this one too.
+     */
+    public B variantOf(String command) {
+      variantOf = Bytes.lower(command);
       return self();
     }
 

@@ -208,6 +208,9 @@ final class AclSelector {
     int bar = name.lastIndexOf('|');
     if (command != null) {
       allow(command, isAllowed);
+      table.all().stream()
+          .filter(other -> command.fullName().equals(other.variantOf()))
+          .forEach(variant -> allow(variant, isAllowed));
       addRule(command.fullName(), isAllowed);
     } else if (MISSING.contains(Bytes.lower(name))) {
       addRule(name, isAllowed);

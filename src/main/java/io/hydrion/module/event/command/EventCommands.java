@@ -140,6 +140,7 @@ public final class EventCommands {
             .run(this::scavenge),
         snapshot(),
         row("EVENT.SUBSCRIBE", -2, PUBSUB | ALONE | WHILE_SUBSCRIBED)
+            .acl("read")
             .syntax("stream:key [FROM version:string] [WITHCAUGHTUP]" + TYPES)
             .keys(1, 1, 1, "RO ACCESS")
             .complexity("O(1)")
@@ -147,11 +148,13 @@ public final class EventCommands {
             .summary("Sends the events of a stream from a version on, and then each new one.")
             .run(this::subscribe),
         row("EVENT.SUBSCRIBEALL", -1, PUBSUB | ALONE | WHILE_SUBSCRIBED)
+            .acl("read")
             .syntax("[CLUSTER] [FROM position] [WITHCAUGHTUP]" + FILTER)
             .complexity("O(1)")
             .summary("Sends the events of all streams from a position on, and then each new one.")
             .run(this::subscribeAll),
         row("EVENT.UNSUBSCRIBE", -1, PUBSUB | ALONE | WHILE_SUBSCRIBED)
+            .acl("read")
             .syntax("[stream [stream ...]]")
             .complexity("O(N), N = streams")
             .summary(

@@ -1,6 +1,7 @@
 package io.hydrion.module.search.service;
 
 import io.hydrion.command.CatalogChanges;
+import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.RespWriter;
@@ -14,7 +15,10 @@ import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 
-/** The commands that change and list the dictionaries of FT.SPELLCHECK. */
+/**
+ * The commands that change and list the dictionaries of FT.SPELLCHECK. ACL rules guard the name of
+ * a dictionary like a key.
+ */
 record DictionaryCommands(CatalogChanges changes) {
   List<CommandDefinition> table() {
     int grows = (changes.flags() & CommandFlags.WRITE) != 0 ? CommandFlags.DENYOOM : 0;
@@ -23,12 +27,14 @@ record DictionaryCommands(CatalogChanges changes) {
             .summary("Adds terms to a spelling dictionary, and returns how many were new.")
             .run(this::add),
         row("_FT.DICTADD", grows)
+            .variantOf("FT.DICTADD")
             .summary("The command that Redis sends to its replicas for FT.DICTADD.")
             .run(this::add),
         row("FT.DICTDEL", 0)
             .summary("Removes terms from a spelling dictionary, and returns how many it had.")
             .run(this::delete),
         row("_FT.DICTDEL", 0)
+            .variantOf("FT.DICTDEL")
             .summary("The command that Redis sends to its replicas for FT.DICTDEL.")
             .run(this::delete),
         CommandDefinition.row(
@@ -75,6 +81,7 @@ record DictionaryCommands(CatalogChanges changes) {
     }
     int database = request.db().index();
     List<String> words = IndexQueries.words(request, request.argc());
+    Authorization.requireKey(Authorization.keys(request, true), Bytes.of(words.get(1)));
     // A cluster repeats the plan after a conflict. Its last run is the one that is committed.
     AtomicInteger growth = new AtomicInteger();
     UnaryOperator<List<CatalogEntry>> plan =
@@ -92,6 +99,7 @@ record DictionaryCommands(CatalogChanges changes) {
   }
 
   private static void dump(Request request, RespWriter out) {
+    Authorization.requireKey(Authorization.keys(request, false), Bytes.of(request.text(1)));
     List<String> terms =
         SpellingDictionary.find(
                 request.keyspace().catalog().entries(), request.db().index(), request.text(1))

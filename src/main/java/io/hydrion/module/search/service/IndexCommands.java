@@ -157,6 +157,7 @@ public final class IndexCommands {
           replicated.equals(name) ? List.of("_" + name) : List.of(replicated, "_" + replicated)) {
         rows.add(
             row(other, row.command().arity(), "argument [argument ...]")
+                .variantOf(name)
                 .summary("The command that Redis sends to its replicas for " + name + ".")
                 .run(row.handler()));
       }
@@ -165,6 +166,7 @@ public final class IndexCommands {
     for (String name : List.of("FT._RESTOREIFNX", "_FT._RESTOREIFNX")) {
       rows.add(
           row(name, 4, "SCHEMA version definition")
+              .variantOf("FT.CREATE")
               .summary(
                   "Fails for clients, and creates an index in the AOF or replication stream of"
                       + " Redis.")

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.FanOut;
+import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.context.ServerData;
@@ -18,6 +19,7 @@ import io.hydrion.module.search.service.QueryJob.Reply;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.security.acl.KeyPermission;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -134,6 +136,7 @@ final class IndexQueries {
       Function<QueryCall, Reply> task,
       CommandHandler again) {
     List<String> words = words(request, part == null ? request.argc() : part.argc());
+    KeyPermission readable = Authorization.keys(request, false);
     long argumentBytes = argumentBytes(request);
     long now = request.now();
     context
@@ -143,7 +146,8 @@ final class IndexQueries {
             out,
             mayBeShort ? INLINE_STEPS : 0,
             (query, to) -> {
-              QueryCall call = new QueryCall(environment, data, live, words, query, part, again);
+              QueryCall call =
+                  new QueryCall(environment, data, live, words, readable, query, part, again);
               call.begin(query, request, now, again);
               reply(() -> task.apply(call), call, argumentBytes, to);
             });

@@ -24,6 +24,7 @@ import io.hydrion.module.search.schema.IndexDefinition;
 import io.hydrion.module.search.schema.IndexField;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
+import io.hydrion.security.acl.KeyPermission;
 import io.hydrion.store.Shard;
 import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.util.Bytes;
@@ -52,6 +53,9 @@ final class QueryCall {
   final IndexDefinition definition;
   final List<String> words;
   final Budget budget;
+
+  /** The keys, and names of dictionaries, that the user may read. */
+  final KeyPermission readable;
 
   private final ServerEnvironment environment;
   private final ServerData data;
@@ -91,6 +95,7 @@ final class QueryCall {
       ServerData data,
       LiveIndex live,
       List<String> words,
+      KeyPermission readable,
       RunningQuery query,
       FanOut.@Nullable Part part,
       CommandHandler again) {
@@ -98,6 +103,7 @@ final class QueryCall {
     this.data = data;
     this.live = live;
     this.words = words;
+    this.readable = readable;
     this.query = query;
     this.part = part;
     this.again = again;

@@ -131,7 +131,7 @@ final class QueryCommands {
         row("FT.ALIASLIST", 2, "index")
             .complexity("O(N), N = indexes and aliases")
             .summary("Lists the aliases of an index.")
-            .run(QueryCommands::listAliases),
+            .run(this::listAliases),
         row("FT.MGET", -3, "index key [key ...]")
             .keys(2, -1, 1, "RO ACCESS")
             .complexity("O(N), N = the size of the documents")
@@ -177,8 +177,9 @@ final class QueryCommands {
     names.forEach(out::simple);
   }
 
-  private static void listAliases(Request request, RespWriter out) {
+  private void listAliases(Request request, RespWriter out) {
     String name = request.text(1);
+    indexes.find(request, name, false); // checks the user's permissions
     List<String> aliases =
         new IndexCatalog(request.keyspace().catalog().entries(), request.db().index(), false)
             .named(name)

@@ -1,5 +1,6 @@
 package io.hydrion.module.search.service;
 
+import io.hydrion.execution.Authorization;
 import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.aggregate.StepArguments;
 import io.hydrion.module.search.index.Postings;
@@ -99,6 +100,7 @@ final class SpellCheckJob implements QueryJob {
       throw new CommandError("bad format, exclude/include operation was not given");
     }
     String name = in.next("TERMS");
+    Authorization.requireKey(call.readable, Bytes.of(name));
     call.budget.spend(call.catalog().size());
     List<String> words =
         SpellingDictionary.find(call.catalog(), call.live.database(), name).terms();
