@@ -482,11 +482,13 @@ public final class RdbSaver implements AutoCloseable {
 
   // ---- shutdown
 
-  /** Saves before shutdown, whatever the settings say; aborts a running background save. */
+  /**
+   * Saves before shutdown, whatever the settings say; aborts a running background save. The caller
+   * must have paused writes, and waited for those that were admitted before.
+   */
   public boolean saveOnShutdown() {
     LOG.info("Saving the final RDB snapshot before exiting.");
     stopBackground();
-    pause.holdWrites(); // writes accepted after the final snapshot would be lost
     // A save that was waiting for a script may have begun meanwhile, so keep stopping others.
     boolean worked =
         snapshots.await(
@@ -496,9 +498,6 @@ public final class RdbSaver implements AutoCloseable {
                 })
             && saveAndRelease();
     isSavedOnShutdown = worked;
-    if (!worked) {
-      pause.releaseWrites();
-    }
     return worked;
   }
 
@@ -526,8 +525,11 @@ public final class RdbSaver implements AutoCloseable {
   @Override
   public void close() {
     boolean isDone = settled || !isSavingWanted() || loading.isRunning();
-    if (!isDone && !saveOnShutdown()) {
-      LOG.error("The server stops without having saved its keys");
+    if (!isDone) {
+      pause.holdWrites(); // the embedding application may still be writing
+      if (!saveOnShutdown()) {
+        LOG.error("The server stops without having saved its keys");
+      }
     }
     stopBackground();
   }

@@ -1,7 +1,6 @@
 package io.hydrion.replication;
 
 import io.hydrion.execution.state.Pause;
-import io.hydrion.store.Keyspace;
 import io.hydrion.util.time.Clock;
 import java.util.Optional;
 import java.util.concurrent.locks.LockSupport;
@@ -127,7 +126,7 @@ public final class Failover {
   /** Waits for a replica that has all changes; null when there is none in time. */
   private @Nullable Replica await(@Nullable Replica target, long timeoutMillis, boolean isForced) {
     long until = timeoutMillis == 0 ? Long.MAX_VALUE : clock.millis() + timeoutMillis;
-    awaitRunningCommands();
+    replication.context().keyspace().awaitAdmittedCommands();
     replicas.askAll();
     long asked = replication.history().offset();
     while (isWaiting()) {
@@ -160,18 +159,6 @@ public final class Failover {
    */
   private synchronized boolean isWaiting() {
     return state == State.WAITING && Thread.currentThread().equals(latest);
-  }
-
-  /**
-   * Waits for commands that started before writes were paused, because their changes are not in the
-   * replication stream yet.
-   */
-  private void awaitRunningCommands() {
-    Keyspace keyspace = replication.context().keyspace();
-    keyspace.locks().beginUndeclaredAccess();
-    keyspace.locks().lock(keyspace.allShards());
-    keyspace.locks().unlock(keyspace.allShards());
-    keyspace.locks().endUndeclaredAccess();
   }
 
   /** Called when the replica has taken over, or has refused to. */

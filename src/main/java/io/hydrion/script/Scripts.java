@@ -295,11 +295,6 @@ public final class Scripts {
     return running.killingSlowReaders(preparation);
   }
 
-  /** Waits until the scripts that are running now have ended. */
-  public void awaitRunning() {
-    running.awaitEnd(Long.MAX_VALUE);
-  }
-
   /**
    * Waits for the running scripts, and kills those that make the server BUSY and have not written.
    */

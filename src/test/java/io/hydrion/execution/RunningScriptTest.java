@@ -8,8 +8,10 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
+import io.hydrion.execution.state.Pause;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
+import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.testing.TestSocket;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -25,6 +27,28 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Tests what holds for a script although other clients are served while it runs or waits. */
 class RunningScriptTest {
   @TempDir Path directory;
+
+  /** A script without declared keys holds no shard, so the final snapshot alone would not wait. */
+  @Test
+  void shutdown_duringAScript_admitsNoFurtherWrite_andSavesThatOfTheScript() throws Exception {
+    SimulatedDisk disk;
+    try (GatedServer server = new GatedServer(directory)) {
+      disk = server.disk;
+      Gate gate = server.closeScriptGate();
+      server.connect().send(new String[] {"EVAL", WAIT + "redis.call('SET', 'early', 1)", "0"});
+      gate.awaitReached();
+      server.send("SHUTDOWN SAVE");
+      Pause pause = server.context().pause();
+      eventually(() -> assertThat(pause.mode()).isEqualTo(Pause.Mode.WRITES));
+      server.send("SET late 1");
+      eventually(() -> assertThat(pause.postponedCount()).isOne());
+      gate.open();
+      eventually(() -> assertThat(disk.exists(directory.resolve("dump.rdb"))).isTrue());
+    }
+    try (Hydrion server = TestServers.start(KeptServers.config(directory), disk)) {
+      assertThat(KeptServers.run(server.client(), "KEYS", "*")).isEqualTo("[early]");
+    }
+  }
 
   /** Redis runs ACL DELUSER only after the script, which keeps its user until then. */
   @Test

@@ -14,6 +14,7 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.state.Pause;
 import io.hydrion.replication.Replicas;
 import io.hydrion.script.Scripts;
+import io.hydrion.store.Keyspace;
 import java.util.Set;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -21,8 +22,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Shutdown by SHUTDOWN or a signal: saves what has to be saved first; if that fails, the server
- * keeps running. Thread-safe.
+ * Shutdown by SHUTDOWN or a signal. It stops admitting writes, waits for running commands and for
+ * replicas, and then saves what has to be saved. If that fails, the server keeps running and admits
+ * writes again. Thread-safe.
  */
 public final class Shutdown {
   private static final Logger LOG = LoggerFactory.getLogger(Shutdown.class);
@@ -32,6 +34,7 @@ public final class Shutdown {
   private final AofRewriter aofRewriter;
   private final Settings settings;
   private final Pause pause;
+  private final Keyspace keyspace;
   private final Replicas replicas;
   private final Scripts scripts;
   private volatile Runnable prepared = () -> {};
@@ -46,6 +49,7 @@ public final class Shutdown {
     this.replicas = replicas;
     settings = context.settings();
     pause = context.pause();
+    keyspace = context.keyspace();
     loading = persistence.loading();
     rdbSaver = persistence.rdbSaver();
     aofRewriter = persistence.durability().aofRewriter();
@@ -98,44 +102,51 @@ public final class Shutdown {
    *     accepted
    */
   public boolean prepare(Set<ShutdownOption> options) {
-    return scripts.duringShutdown(() -> awaitAndSave(options));
-  }
-
-  private boolean awaitAndSave(Set<ShutdownOption> options) {
     if (options.contains(ShutdownOption.SAFE) && !isSafe(options.contains(ShutdownOption.FORCE))) {
       return false;
     }
-    if (needsSnapshot(options)) {
-      // Wait for running scripts before taking the shutdown lock. Otherwise the final snapshot
-      // would wait for them while holding that lock, and block a SHUTDOWN NOSAVE.
-      scripts.awaitRunning();
+    boolean canStop = false;
+    pause.holdWrites();
+    try {
+      canStop = scripts.duringShutdown(() -> awaitAndSave(options));
+      return canStop;
+    } finally {
+      if (!canStop) {
+        pause.releaseWrites();
+      }
     }
+  }
+
+  private boolean awaitAndSave(Set<ShutdownOption> options) {
     long abortsBefore = aborts;
+    boolean needsSnapshot = needsSnapshot(options);
+    if (needsSnapshot) {
+      // Wait before taking the shutdown lock, so that a SHUTDOWN NOSAVE can end an endless script.
+      keyspace.awaitAdmittedCommands();
+    }
     synchronized (this) {
       // A concurrent shutdown finished or was aborted meanwhile.
       if (isPrepared || aborts != abortsBefore) {
         return isPrepared;
       }
+      boolean isForced = options.contains(ShutdownOption.FORCE);
       if (options.contains(ShutdownOption.NOW) || replicas.connected().isEmpty()) {
-        return save(options);
+        return save(needsSnapshot, isForced);
       }
-      pause.holdWrites();
       if (!replicas.awaitAll(SECONDS.toMillis(settings.get(SHUTDOWN_TIMEOUT)))) {
         LOG.warn("Shutdown manually aborted.");
         aborts++;
-      } else if (save(options)) {
+      } else if (save(needsSnapshot, isForced)) {
         return true;
       }
       replicas.stopWaiting();
-      pause.releaseWrites();
       return false;
     }
   }
 
-  private boolean save(Set<ShutdownOption> options) {
+  private boolean save(boolean needsSnapshot, boolean isForced) {
     LOG.warn("User requested shutdown...");
-    boolean isForced = options.contains(ShutdownOption.FORCE);
-    if (loading.isRunning() || (isLogWhole(isForced) && isSaved(options, isForced))) {
+    if (loading.isRunning() || (isLogWhole(isForced) && (!needsSnapshot || isSaved(isForced)))) {
       isPrepared = true;
       rdbSaver.settle();
       prepared.run();
@@ -183,8 +194,8 @@ public final class Shutdown {
         || (rdbSaver.isSavingWanted() && !options.contains(ShutdownOption.NOSAVE));
   }
 
-  private boolean isSaved(Set<ShutdownOption> options, boolean isForced) {
-    if (!needsSnapshot(options) || rdbSaver.saveOnShutdown()) {
+  private boolean isSaved(boolean isForced) {
+    if (rdbSaver.saveOnShutdown()) {
       return true;
     }
     LOG.warn("Error trying to save the DB{}", isForced ? ". Exit anyway." : ", can't exit.");
