@@ -707,7 +707,10 @@ public final class Replication implements AutoCloseable {
                   copy.replaceDefinitions();
                   history.adopt(from.id(), from.offset(), copy.database());
                 }));
-    if (nodes() != null && context.journal().log() == null && rdbSaver.hasFile()) {
+    // A full sync counts as no change, so no save point would fall due for it. A cluster node must
+    // not come back with the keys of an older file either.
+    if (!durability.isWanted()
+        && (rdbSaver.isSavingWanted() || (nodes() != null && rdbSaver.hasFile()))) {
       rdbSaver.schedule();
     }
     copies.incrementAndGet();
