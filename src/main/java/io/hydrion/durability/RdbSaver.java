@@ -23,6 +23,7 @@ import io.hydrion.util.Scheduler;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -71,7 +72,13 @@ public final class RdbSaver implements AutoCloseable {
   private volatile long triedSeconds;
   private long dirtyAtMoment;
 
-  private volatile Stats stats;
+  /** Held while the RDB file is replaced, so that an older snapshot never replaces a newer one. */
+  private final Object installation = new Object();
+
+  /** Whether FLUSHALL has replaced the RDB file since the latest snapshot began. */
+  private volatile boolean isSuperseded;
+
+  private final AtomicReference<Stats> stats;
 
   /**
    * Statistics of snapshots.
@@ -125,7 +132,7 @@ public final class RdbSaver implements AutoCloseable {
     this.loading = loading;
     this.runId = runId;
     settings = context.settings();
-    stats = new Stats(seconds(), true, -1, -1, 0, 0);
+    stats = new AtomicReference<>(new Stats(seconds(), true, -1, -1, 0, 0));
     context
         .flags()
         .refuseWrites(ServerFlags.CANNOT_SAVE, () -> refusesWrites() ? Errors.CANNOT_SAVE : null);
@@ -136,12 +143,12 @@ public final class RdbSaver implements AutoCloseable {
   }
 
   public Stats stats() {
-    return stats;
+    return stats.get();
   }
 
   /** Whether a background save is running. */
   public boolean isRunning() {
-    return stats.beganSeconds >= 0;
+    return stats().beganSeconds >= 0;
   }
 
   /**
@@ -194,7 +201,7 @@ public final class RdbSaver implements AutoCloseable {
       }
       dropped = false;
       triedSeconds = seconds();
-      stats = stats.began(triedSeconds);
+      stats.updateAndGet(old -> old.began(triedSeconds));
       // Cleared only after the save is marked as running, so that isPending stays true throughout.
       scheduled = false;
       snapshot = begin();
@@ -224,21 +231,25 @@ public final class RdbSaver implements AutoCloseable {
   }
 
   /**
-   * Saves an empty dataset after FLUSHALL, if there are save points: at once, or after the snapshot
-   * that is being made.
+   * Saves the empty dataset after FLUSHALL, if there are save points. The caller holds all shard
+   * locks, so it cannot wait for a running snapshot; that snapshot is discarded when it ends.
    */
   public void saveAfterFlush() {
     if (!isSavingWanted()) {
       return;
     }
-    if (!snapshots.acquire()) {
-      schedule();
-      return;
-    }
+    Path temporary = temporaryFile("-flush");
     try {
-      finish(begin()); // the result is ignored, because finish has already logged any failure
-    } finally {
-      snapshots.release();
+      snapshots.writeEmpty(
+          temporary,
+          () -> {
+            synchronized (installation) {
+              install(temporary, dirty(), 0);
+              isSuperseded = true;
+            }
+          });
+    } catch (IOException e) {
+      LOG.error("Error saving DB on disk: {}", e.toString());
     }
   }
 
@@ -261,15 +272,16 @@ public final class RdbSaver implements AutoCloseable {
     } finally {
       boolean counts = worked || !dropped;
       snapshots.ending();
-      stats = stats.endedInBackground(counts ? worked : stats.lastWorked, seconds());
-      context.flags().restrict(ServerFlags.CANNOT_SAVE, !stats.lastWorked);
+      boolean lastWorked = counts ? worked : stats().lastWorked;
+      stats.updateAndGet(old -> old.endedInBackground(lastWorked, seconds()));
+      context.flags().restrict(ServerFlags.CANNOT_SAVE, !lastWorked);
       LOG.info(worked ? "Background saving terminated with success" : "Background saving error");
     }
   }
 
   /** Whether writes are refused because the last save for a save point failed. */
   public boolean refusesWrites() {
-    return !stats.lastWorked && isSavingWanted() && settings.get(STOP_WRITES_ON_BGSAVE_ERROR);
+    return !stats().lastWorked && isSavingWanted() && settings.get(STOP_WRITES_ON_BGSAVE_ERROR);
   }
 
   /** Whether save points are configured and in force. */
@@ -320,7 +332,7 @@ public final class RdbSaver implements AutoCloseable {
 
   /** Saves the RDB file in the foreground. The caller must hold the snapshot permit. */
   boolean saveWithPermit() {
-    stats = stats.counted();
+    stats.updateAndGet(Stats::counted);
     boolean worked = finish(begin());
     if (worked) {
       LOG.info("DB saved on disk");
@@ -330,28 +342,43 @@ public final class RdbSaver implements AutoCloseable {
   }
 
   private Snapshot begin() {
-    return snapshots.begin(() -> dirtyAtMoment = dirty());
+    return snapshots.begin(
+        () -> {
+          dirtyAtMoment = dirty();
+          isSuperseded = false;
+        });
   }
 
   private boolean finish(Snapshot snapshot) {
-    Path file = file();
-    Path temporary = temporaryFile();
+    Path temporary = temporaryFile("");
     try {
       snapshots.write(snapshot, temporary, false);
-      disk.rename(temporary, file);
-      disk.syncDirectory(settings.get(DIR));
+      synchronized (installation) {
+        if (isSuperseded) {
+          snapshots.deleteQuietly(temporary);
+        } else {
+          install(temporary, dirtyAtMoment, snapshot.bytesBeforeChanges());
+        }
+      }
+      return true;
     } catch (IOException e) {
       LOG.error("Error saving DB on disk: {}", e.toString());
       snapshots.deleteQuietly(temporary);
       return false;
     }
-    dirtyAtSave = dirtyAtMoment;
-    stats = stats.saved(seconds(), snapshot.bytesBeforeChanges());
-    return true;
   }
 
-  private Path temporaryFile() {
-    String name = "temp-" + ProcessHandle.current().pid() + "-" + runId + ".rdb";
+  /** Makes a complete snapshot the RDB file. */
+  private void install(Path temporary, long changesIncluded, long bytesBeforeChanges)
+      throws IOException {
+    disk.rename(temporary, file());
+    disk.syncDirectory(settings.get(DIR));
+    dirtyAtSave = changesIncluded;
+    stats.updateAndGet(old -> old.saved(seconds(), bytesBeforeChanges));
+  }
+
+  private Path temporaryFile(String suffix) {
+    String name = "temp-" + ProcessHandle.current().pid() + "-" + runId + suffix + ".rdb";
     return file().resolveSibling(name);
   }
 
@@ -359,7 +386,7 @@ public final class RdbSaver implements AutoCloseable {
    * Deletes the temporary RDB file when the process exits without waiting for the save to finish.
    */
   public void deleteUnfinished() {
-    snapshots.deleteQuietly(temporaryFile());
+    snapshots.deleteQuietly(temporaryFile(""));
   }
 
   /** Starts checking for save points. */
@@ -383,14 +410,14 @@ public final class RdbSaver implements AutoCloseable {
   }
 
   private @Nullable SavePoint dueSavePoint() {
-    if (!isSavingWanted() || !(stats.lastWorked || mayRetry())) {
+    if (!isSavingWanted() || !(stats().lastWorked || mayRetry())) {
       return null;
     }
     long now = seconds();
 
     long changes = changes();
     for (SavePoint point : settings.get(SAVE)) {
-      if (changes >= point.changes() && now - stats.lastSaveSeconds > point.seconds()) {
+      if (changes >= point.changes() && now - stats().lastSaveSeconds > point.seconds()) {
         return point;
       }
     }

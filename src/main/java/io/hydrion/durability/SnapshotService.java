@@ -345,6 +345,37 @@ public final class SnapshotService {
     }
   }
 
+  /** Gives a complete file its final name. */
+  interface Installation {
+    void run() throws IOException;
+  }
+
+  /**
+   * Writes and installs the RDB file of a server that has just been flushed. This needs no permit.
+   * The file has no replication offset: the flush is not in the replication stream yet, so a
+   * replica at the current offset still has the old keys.
+   */
+  void writeEmpty(Path temporary, Installation installation) throws IOException {
+    Object token = new Object();
+    copyFiles.put(token, temporary);
+    try {
+      disk.delete(temporary);
+      try (Disk.Output output = disk.create(temporary)) {
+        RdbFileWriter writer =
+            begin(output, RdbWriter.VERSION, false, Replication.NONE, functions.codes());
+        for (StoreDefinition store : context.keyspace().stores().definitions()) {
+          writer.writeAuxField(RdbFileWriter.STORE_FIELD, store.text());
+        }
+        writer.finish();
+        writer.sync();
+      }
+      installation.run();
+    } finally {
+      deleteQuietly(temporary);
+      copyFiles.remove(token);
+    }
+  }
+
   /** A server that receives a snapshot of the dataset, such as a replica in a full sync. */
   public interface Receiver {
     Session session();

@@ -13,8 +13,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Random;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that a server's files have what the server had, however it came by it. */
 class KeptAcrossRestartsTest {
@@ -57,6 +61,56 @@ class KeptAcrossRestartsTest {
           assertThat(script(restarted, "GET a")).isEqualTo("1");
         }
       }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"BGSAVE", "BGREWRITEAOF"})
+  void flushAll_duringAnotherSnapshot_isInTheFileAtOnce(String command) {
+    try (Hydrion server = start(disk, "save", "3600 1")) {
+      script(server, "SET a 1; SAVE; CONFIG SET rdb-key-save-delay 60000000; " + command);
+      script(server, "FLUSHALL");
+      SimulatedDisk left = disk.afterKill();
+      script(server, "CONFIG SET rdb-key-save-delay 0");
+      try (Hydrion restarted = start(left)) {
+        assertThat(script(restarted, "DBSIZE")).isEqualTo("0");
+      }
+    }
+  }
+
+  @Test
+  void flushAll_isNotUndoneByAnOlderSnapshotThatEndsLater() {
+    try (Hydrion server = start(disk, "save", "3600 1")) {
+      script(server, "SET a 1");
+      AtomicBoolean isFirst = new AtomicBoolean(true);
+      disk.beforeSync(
+          () -> {
+            if (isFirst.getAndSet(false)) {
+              CompletableFuture.runAsync(() -> run(server.newClient(), "FLUSHALL")).join();
+            }
+          });
+      script(server, "BGSAVE");
+      eventually(() -> info(server.client(), "rdb_bgsave_in_progress").equals("0"));
+      assertThat(disk.exists(directory.resolve("dump.rdb"))).isTrue();
+      try (Hydrion restarted = start(disk.afterKill())) {
+        assertThat(script(restarted, "DBSIZE")).isEqualTo("0");
+      }
+    }
+  }
+
+  @Test
+  void replicaThatMissedAFlushAll_doesNotResumeFromTheCrashedPrimary() {
+    SimulatedDisk replicaDisk = new SimulatedDisk(new Random(2));
+    SimulatedDisk left;
+    try (Hydrion primary = start(disk, "save", "3600 1", "repl-ping-replica-period", "3600")) {
+      script(primary, "SET a 1");
+      startReplica(primary, replicaDisk, "3600 1").close();
+      script(primary, "FLUSHALL");
+      left = disk.afterKill();
+    }
+    try (Hydrion primary = start(left);
+        Hydrion replica = startReplica(primary, replicaDisk, "")) {
+      assertThat(script(replica, "DBSIZE")).isEqualTo("0");
     }
   }
 }

@@ -382,21 +382,6 @@ class SavingTest {
   }
 
   @Test
-  void flushAll_whileSaving_isInTheFileSoon() throws Exception {
-    disk.gate.release(10);
-    try (Hydrion server = start("save", "3600 100", "rdb-key-save-delay", "60000000")) {
-      HydrionClient client = server.client();
-      run(client, "SET", "a", "1");
-      run(client, "BGSAVE");
-      assertThat(run(client, "FLUSHALL")).isEqualTo("OK");
-      await()
-          .atMost(Duration.ofSeconds(20))
-          .until(() -> info(client, "rdb_changes_since_last_save").equals("0"));
-      assertThat(info(client, "rdb_saves")).isEqualTo("2");
-    }
-  }
-
-  @Test
   @Integration
   void bgsave_startsAsSoonAsThePreviousOneIsReportedDone() {
     try (Hydrion server = start()) {
