@@ -1,7 +1,5 @@
 package io.hydrion.command;
 
-import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
-
 import io.hydrion.execution.Request;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
@@ -85,7 +83,7 @@ public final class MemoryCheck {
 
   /** Whether the sum of two lengths exceeds the maximum length of strings. */
   public static boolean isTooLong(Request request, long length, long more) {
-    long max = Math.min(request.settings().get(PROTO_MAX_BULK_LEN), LENGTH_MAX);
+    long max = Math.min(request.stringLengthMax(), LENGTH_MAX);
     return length > max || more > max - length;
   }
 }

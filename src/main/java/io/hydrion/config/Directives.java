@@ -513,6 +513,8 @@ public final class Directives {
   public static final Directive<Boolean> AOF_REWRITE_INCREMENTAL_FSYNC =
       bool("aof-rewrite-incremental-fsync", "yes");
   public static final Directive<Boolean> AOF_LOAD_TRUNCATED = bool("aof-load-truncated", "yes");
+  public static final Directive<Boolean> AOF_LOAD_FAILING =
+      bool("aof-load-failing", "no").immutable().hiddenName();
   public static final Directive<Boolean> AOF_USE_RDB_PREAMBLE = bool("aof-use-rdb-preamble", "yes");
   public static final Directive<Boolean> AOF_TIMESTAMP_ENABLED =
       bool("aof-timestamp-enabled", "no");

@@ -1,5 +1,6 @@
 package io.hydrion.durability;
 
+import static io.hydrion.config.Directives.AOF_LOAD_FAILING;
 import static io.hydrion.config.Directives.KEY_LOAD_DELAY;
 
 import io.hydrion.config.Settings;
@@ -19,7 +20,9 @@ import io.hydrion.persistence.rdb.KeyspaceLoader;
 import io.hydrion.persistence.rdb.RdbFileReader;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.util.io.Disk;
+import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -31,7 +34,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Restores keys from an append log: loads its snapshot and replays its commands. They run as they
  * first did, whatever the time is now: expired keys stay until everything is loaded, and nothing is
- * refused, counted, published or logged again. Not thread-safe.
+ * refused, counted, published or logged again. A command that fails ends the replay, because its
+ * write would be lost. Not thread-safe.
  */
 final class LogReplay implements LogSink, RecordedCommands.Target {
   private static final Logger LOG = LoggerFactory.getLogger(LogReplay.class);
@@ -54,6 +58,11 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
   private String file = "";
   private long delayNanos;
 
+  /** The first error of the command that is being replayed, or null. */
+  private @Nullable String error;
+
+  private boolean hasSkipped;
+
   /** The replication offset of the commands replayed so far; null if it is unknown. */
   private @Nullable ReplicationOffsetMarker marker;
 
@@ -69,17 +78,15 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
     session.decoder().setAuthenticated(true);
     session.decoder().setBulkLengthMax(Integer.MAX_VALUE);
     worker.out().setMuted(true);
-    worker.out().setErrorListener(LogReplay::failIfOutOfMemory);
+    worker.out().setErrorListener(this::noteError);
     commands = new RecordedCommands(context, worker, session);
   }
 
-  /**
-   * Aborts the replay on an out-of-memory error, because skipping the command would lose an
-   * acknowledged write.
-   */
-  private static void failIfOutOfMemory(String error) {
-    if (Errors.isOutOfMemory(error)) {
-      throw new NoMemoryException(error);
+  private void noteError(String text) {
+    if (Errors.isOutOfMemory(text)) {
+      throw new NoMemoryException(text);
+    } else if (error == null) {
+      error = text;
     }
   }
 
@@ -169,6 +176,7 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
       return;
     }
     marker = null;
+    CommandSpec command = request.command();
     try {
       executor.replay(worker, request);
     } catch (NoMemoryException e) {
@@ -177,7 +185,30 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
               + " with more memory; a lower maxmemory applies after loading.",
           e);
     }
+    String text = error;
+    if (text != null) {
+      error = null;
+      skipOrFail(command, text);
+    }
     KeyspaceLoader.delay(delayNanos);
+  }
+
+  private void skipOrFail(CommandSpec command, String text) throws IOException {
+    String what =
+        "'%s' has failed while replaying the append only file %s: %s."
+            .formatted(command.fullName(), file, Printable.line(text));
+    // After a failed SELECT, the following commands would write to another database.
+    if (text.equals(Errors.DB_INDEX)) {
+      throw new IOException(what + " Start with as many databases as it was written with.");
+    } else if (!settings.get(AOF_LOAD_FAILING)) {
+      throw new IOException(
+          what
+              + " Start with the settings that it was written with, or set aof-load-failing to"
+              + " skip such commands.");
+    } else if (!hasSkipped) {
+      hasSkipped = true;
+      LOG.warn("{} It is skipped, and so is any other command that fails.", what);
+    }
   }
 
   @Override

@@ -1,5 +1,7 @@
 package io.hydrion.execution;
 
+import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
+
 import io.hydrion.config.Settings;
 import io.hydrion.execution.session.InternalSession;
 import io.hydrion.execution.session.QueuedCommand;
@@ -285,6 +287,14 @@ public final class Request extends RequestArguments {
    */
   public boolean isReplaying() {
     return worker.isReplaying() || session.isPrimary();
+  }
+
+  /**
+   * Returns the length in bytes up to which the command may grow a string. A replayed command has
+   * already passed the limit of the server that first ran it.
+   */
+  public long stringLengthMax() {
+    return isReplaying() ? Integer.MAX_VALUE : settings().get(PROTO_MAX_BULK_LEN);
   }
 
   /** Whether the command rebuilds what another server had: in a replay, or from a backup. */

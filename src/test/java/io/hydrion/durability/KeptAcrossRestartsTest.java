@@ -3,14 +3,21 @@ package io.hydrion.durability;
 import static io.hydrion.testing.KeptServers.info;
 import static io.hydrion.testing.KeptServers.run;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
+import io.hydrion.config.Config;
 import io.hydrion.testing.KeptServers;
+import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.SimulatedDisk;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Random;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -111,6 +118,49 @@ class KeptAcrossRestartsTest {
     try (Hydrion primary = start(left);
         Hydrion replica = startReplica(primary, replicaDisk, "")) {
       assertThat(script(replica, "DBSIZE")).isEqualTo("0");
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {"SETRANGE a 2000000 x", "SETBIT a 16000000 1", "BITFIELD a SET u8 16000000 1"})
+  void replay_appliesNoLimitOfClients(String write) {
+    String[] settings = {"appendonly", "yes", "proto-max-bulk-len", "1mb"};
+    try (Hydrion server = start(disk, settings)) {
+      script(server, "CONFIG SET proto-max-bulk-len 4mb; " + write + "; APPEND a x");
+    }
+    try (Hydrion server = start(disk, settings)) {
+      assertThat(script(server, "STRLEN a")).isEqualTo("2000002");
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"aof", "wal"})
+  void replay_withTooFewDatabases_failsTheStart_andKeepsTheLog(String format) {
+    try (Hydrion server = start(disk, "appendonly", "yes", "log-format", format)) {
+      script(server, "SELECT 9; SET a 1");
+    }
+    assertThatThrownBy(
+            () -> start(disk, "appendonly", "yes", "log-format", format, "databases", "4").close())
+        .hasStackTraceContaining("DB index is out of range");
+    try (Hydrion server = start(disk, "appendonly", "yes", "log-format", format)) {
+      assertThat(script(server, "SELECT 9; GET a")).isEqualTo("1");
+    }
+  }
+
+  @Test
+  void replay_ofACommandThatFails_failsTheStart_unlessItMayBeSkipped() throws IOException {
+    ByteArrayOutputStream log = new ByteArrayOutputStream();
+    for (String command : List.of("SET a x", "INCR a", "SET b 1")) {
+      log.writeBytes(RawSocket.encode(command.split(" ")));
+    }
+    Files.write(directory.resolve("appendonly.aof"), log.toByteArray());
+    Config strict = KeptServers.config(directory, "appendonly", "yes");
+    assertThatThrownBy(() -> TestServers.start(strict).close())
+        .hasStackTraceContaining("'incr' has failed");
+    Config lenient = KeptServers.config(directory, "appendonly", "yes", "aof-load-failing", "yes");
+    try (Hydrion server = TestServers.start(lenient)) {
+      assertThat(script(server, "MGET a b")).isEqualTo("[x, 1]");
     }
   }
 }

@@ -1,6 +1,5 @@
 package io.hydrion.command.string;
 
-import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 
@@ -281,7 +280,7 @@ public final class BitmapCommands {
     if (counts) {
       offset *= bits; // the offset may overflow, as in Redis
     }
-    return offset >= 0 && offset >>> 3 < request.settings().get(PROTO_MAX_BULK_LEN) ? offset : NONE;
+    return offset >= 0 && offset >>> 3 < request.stringLengthMax() ? offset : NONE;
   }
 
   private static void readFields(Request request, RespWriter out, List<FieldOperation> operations) {
