@@ -80,7 +80,8 @@ public final class Transactions {
           Math.max(0, session.buffers().queryCapacity - request.byteCount());
     }
     clientMemory.update(session);
-    if (transaction.memory() > context.settings().get(CLIENT_QUERY_BUFFER_LIMIT)) {
+    if (!request.isReplaying()
+        && transaction.memory() > context.settings().get(CLIENT_QUERY_BUFFER_LIMIT)) {
       LOG.warn("Closing client {} that queued too much in a transaction", session.address());
       session.closeAfterReply();
     }

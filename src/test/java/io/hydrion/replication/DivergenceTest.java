@@ -189,6 +189,17 @@ class DivergenceTest extends StoreServers {
     assertThat(KeptServers.info(replica, "unexpected_error_replies")).isEqualTo(errors);
   }
 
+  @Test
+  void limitsOfClients_doNotApplyToThePrimary() throws IOException {
+    follow("client-query-buffer-limit 1mb");
+    check(replica, "CONFIG SET proto-max-bulk-len 1mb", "OK");
+    String appends = ("APPEND a " + "x".repeat(50_000) + "; ").repeat(60);
+    String large = "SET b " + "x".repeat(2_000_000);
+    assertThat(replicate("MULTI; " + appends + "EXEC; " + large)).startsWith("REPLCONF ACK");
+    await().until(() -> Long.valueOf(2_000_000).equals(run(replica, "STRLEN b")));
+    check(replica, "STRLEN a", 3_000_000L);
+  }
+
   /** Sends commands in the form in which Redis's modules replicate them. */
   @Test
   void writesOfRedisModules_areAcknowledged_andLoadFromTheLog() throws IOException {

@@ -1,6 +1,5 @@
 package io.hydrion.execution.replay;
 
-import static io.hydrion.config.Directives.CLIENT_QUERY_BUFFER_LIMIT;
 import static io.hydrion.config.Directives.RDB_SKIP_UNKNOWN_TYPES;
 
 import io.hydrion.execution.CommandExecutor;
@@ -49,8 +48,10 @@ public final class ReplicationApplier implements RecordedCommands.Target {
    */
   private static final Logger LOG = LoggerFactory.getLogger(ReplicationApplier.class);
   private static final int BUFFER_MIN = 64 * 1024;
+  private static final int BUFFER_MAX = Integer.MAX_VALUE - 128;
   private static final int KEPT_MAX = 1024 * 1024;
   private static final int REASON_MAX = 300;
+  private static final String NO_MEMORY = "no memory for a command of the primary";
 
   private final ServerContext context;
   private final CommandExecutor executor;
@@ -170,7 +171,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   /**
    * Receives bytes of the replication stream, and applies all complete commands.
    *
-   * @throws IOException on a protocol error, or if a command is too long
+   * @throws IOException on a protocol error, or if a command cannot be applied
    */
   public void receive(byte[] a, int off, int len) throws IOException {
     session.activity().inputBytes += len;
@@ -194,9 +195,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     int arrived = end - decoded - decoder.awaitedOffset();
     if (length >= WorkMemory.LARGE_BYTES
         && arrived < length
-        && end - start + inserts.length() + length
-            <= Math.min(
-                context.settings().get(CLIENT_QUERY_BUFFER_LIMIT), Integer.MAX_VALUE - 128)) {
+        && end - start + inserts.length() + length <= BUFFER_MAX) {
       LargeArgument large =
           LargeArgument.tryAllocate(context.keyspace().slabs(), decoder.awaitedOffset(), length);
       if (large != null) {
@@ -240,9 +239,6 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     if (misuse != null) {
       throw new IOException("the primary has sent an invalid command: " + misuse);
     }
-    if (session.isClosing()) {
-      throw new IOException("a transaction of the primary is too long");
-    }
   }
 
   private void checkNotDiverged() throws IOException {
@@ -261,13 +257,11 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     if (buffer.length < kept + more || (buffer.length > KEPT_MAX && kept + more < KEPT_MAX / 2)) {
       long wanted =
           Math.max(BUFFER_MIN, session.decoder().bufferLength(decoded - start, (long) kept + more));
-      if (kept + (long) more > context.settings().get(CLIENT_QUERY_BUFFER_LIMIT)
-          || wanted > Integer.MAX_VALUE - 128) {
-        throw new IOException("no memory for a command of the primary");
-      }
-      byte[] larger = BufferPool.tryTake((int) wanted);
+      byte[] larger = wanted > BUFFER_MAX ? null : BufferPool.tryTake((int) wanted);
       if (larger == null) {
-        throw new IOException("no memory for a command of the primary");
+        // A partial resync would send the same command again, whereas a full sync gets past it.
+        diverge(NO_MEMORY);
+        throw new IOException(NO_MEMORY);
       }
       target = larger;
     }
@@ -291,7 +285,8 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     Transaction transaction = session.transaction();
     if (transaction != null && !request.command().has(CommandFlags.NOT_QUEUED)) {
       if (!transactions.add(session, transaction, request)) {
-        session.closeAfterReply();
+        diverge(NO_MEMORY);
+        checkNotDiverged();
       }
       return;
     }

@@ -378,7 +378,7 @@ public final class Session implements LogTags.Source {
    * longer than its value.
    */
   public void limitBulkLength(long bytes) {
-    decoder.setBulkLengthMax(isRestoring ? Integer.MAX_VALUE : bytes);
+    decoder.setBulkLengthMax(isRestoring || isPrimary() ? Integer.MAX_VALUE : bytes);
   }
 
   /** Whether the client restores a backup. */
