@@ -271,6 +271,7 @@ public final class AppendLogService implements AutoCloseable {
       rdbSaver.load();
       Keyspace keyspace = context.keyspace();
       if (keyspace.isEmpty()
+          && !loading.hasFunctions()
           && keyspace.stores().all().isEmpty()
           && keyspace.catalog().entries().isEmpty()) {
         resume(directory);

@@ -163,4 +163,18 @@ class KeptAcrossRestartsTest {
       assertThat(script(server, "MGET a b")).isEqualTo("[x, 1]");
     }
   }
+
+  @Test
+  void functionsOfASnapshotWithoutKeys_getIntoANewWal() {
+    try (Hydrion server = start(disk)) {
+      String code = "#!lua name=l\nredis.register_function('f', function() return 7 end)";
+      run(server.client(), "FUNCTION", "LOAD", code);
+      script(server, "SAVE");
+    }
+    for (int i = 0; i < 2; i++) {
+      try (Hydrion server = start(disk, "appendonly", "yes", "log-format", "wal")) {
+        assertThat(script(server, "FCALL f 0")).isEqualTo("7");
+      }
+    }
+  }
 }
