@@ -583,7 +583,8 @@ public final class CommandExecutor {
    */
   public void replay(Worker worker, Request request) throws IOException {
     assert worker.isReplaying();
-    if (stores.isReopened(request.db().index()) && !request.isGlobal()) {
+    // The files of a reopened store already have its keys, but not its definitions.
+    if (stores.isReopened(request.db().index()) && !request.command().keySpecs().isEmpty()) {
       return;
     }
     context.reclaim().get().assist(worker, request.byteCount());

@@ -9,6 +9,7 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.SimulatedDisk;
@@ -175,6 +176,25 @@ class KeptAcrossRestartsTest {
       try (Hydrion server = start(disk, "appendonly", "yes", "log-format", "wal")) {
         assertThat(script(server, "FCALL f 0")).isEqualTo("7");
       }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"aof", "wal"})
+  @Integration
+  void definitionsOfADiskStore_areReplayed_althoughItsKeysAreNot(String format) {
+    Config config = KeptServers.config(directory, "appendonly", "yes", "log-format", format);
+    try (Hydrion server = Hydrion.start(config)) {
+      script(server, "STORE.CREATE s ENGINE disk MAXMEMORY 8mb; SELECT s");
+      script(server, "FT.DICTADD flushed a; FLUSHDB; INCR n; FT.DICTADD d a b; FT.DICTDEL d a");
+      assertThat(run(server.client(), "TABLE.SQL", "0", "CREATE VIEW v AS SELECT 42"))
+          .isEqualTo("OK");
+    }
+    try (Hydrion server = Hydrion.start(config)) {
+      assertThat(script(server, "SELECT s; GET n")).isEqualTo("1");
+      assertThat(script(server, "FT.DICTDUMP d")).isEqualTo("[b]");
+      assertThat(script(server, "FT.DICTDUMP flushed")).isEqualTo("[]");
+      assertThat(run(server.client(), "TABLE.SQL", "0", "SELECT * FROM v")).contains("[[42]]");
     }
   }
 }
