@@ -530,6 +530,17 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     return isWorking;
   }
 
+  /** Returns how many bytes of the backlog are on disk. */
+  synchronized long diskBytes() {
+    return Math.max(0, onDisk * BLOCK - first);
+  }
+
+  /** Makes the disk thread free its files soon. Readers that need bytes on disk are dropped. */
+  synchronized void releaseDisk() {
+    isPurging = isWorking;
+    notifyAll();
+  }
+
   /**
    * Discards the backlog before an offset, and waits until the spill files are closed. Readers that
    * need those bytes, or any bytes on disk, are dropped.
@@ -547,8 +558,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
       if (blocks.containsKey(first / BLOCK)) {
         Arrays.fill(arrayOf(first / BLOCK), 0, (int) (first % BLOCK), (byte) 0);
       }
-      isPurging = isWorking;
-      notifyAll();
+      releaseDisk();
     }
     Uninterruptibles.run(this::awaitPurged);
     onBytes.run(); // wake the readers, so that the dropped ones notice

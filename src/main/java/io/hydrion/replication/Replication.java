@@ -232,6 +232,25 @@ public final class Replication implements AutoCloseable {
   /** Runs the once-a-second tasks. */
   void check() {
     replicas.check(link == null && failover.state() == Failover.State.NONE);
+    releaseDiskIfFailing();
+  }
+
+  /**
+   * Gives up the backlog's files while the server cannot write its own data, since they may be what
+   * has filled the disk.
+   */
+  private void releaseDiskIfFailing() {
+    Backlog backlog = history.backlog();
+    if (backlog != null
+        && backlog.diskBytes() > 0
+        && ((context.flags().restrictions() & ServerFlags.DISK_FAILS) != 0
+            || context.keyspace().stores().tierFailure() != null)) {
+      LOG.warn(
+          "The disk is failing or full, so the {} bytes of the replication backlog on it are freed."
+              + " Replicas that lack them need a full sync.",
+          backlog.diskBytes());
+      backlog.releaseDisk();
+    }
   }
 
   private void wakeReplicas() {

@@ -165,6 +165,12 @@ public final class ReplicationHistory {
     return current == null ? 0 : current.length();
   }
 
+  /** Returns how many bytes of the replication backlog are on disk. */
+  public long diskBytes() {
+    Backlog current = backlog;
+    return current == null ? 0 : current.diskBytes();
+  }
+
   /** The memory used by the backlog, including data that replicas still need, in bytes. */
   public long memory() {
     Backlog current = backlog;

@@ -66,6 +66,7 @@ public final class ReplicationReport {
     out.put(Metric.REPL_BACKLOG_SIZE, settings.get(REPL_BACKLOG_SIZE));
     out.put(Metric.REPL_BACKLOG_FIRST_BYTE_OFFSET, history.isKept() ? history.keptFrom() + 1 : 0);
     out.put(Metric.REPL_BACKLOG_HISTLEN, history.keptBytes());
+    out.put(Metric.REPL_BACKLOG_DISK_BYTES, history.diskBytes());
   }
 
   private void replicas(MetricSink out) {

@@ -144,6 +144,7 @@ public enum Metric implements MetricFamily {
   REPL_BACKLOG_ACTIVE(GAUGE, "repl_backlog_is_active", "1 with a backlog"),
   REPL_BACKLOG_FIRST_BYTE_OFFSET(GAUGE, "Oldest offset in the backlog"),
   REPL_BACKLOG_HISTLEN(GAUGE, "repl_backlog_history_bytes", "Content of the backlog"),
+  REPL_BACKLOG_DISK_BYTES(GAUGE, "The part of the backlog that is on disk"),
   MASTER_REPL_OFFSET(GAUGE, "The replication offset"),
   SECOND_REPL_OFFSET(GAUGE, "End of the previous replication ID"),
   SLAVE_PRIORITY(GAUGE, "The directive replica-priority"),
