@@ -147,6 +147,20 @@ public final class Request extends RequestArguments {
     }
   }
 
+  /**
+   * Returns to the state of a new request, which stands for changes that no client has asked for.
+   */
+  void recycle() {
+    clear();
+    suspension.begin();
+    command = CommandDefinition.NONE;
+    session = InternalSession.SESSION;
+    argc = 0;
+    flags = 0;
+    hashed = false;
+    database.select(0);
+  }
+
   /** Drops this request's references to stored values; see {@link Worker#forgetValues}. */
   void forgetValues() {
     for (Entry entry : entries) {

@@ -91,6 +91,16 @@ public final class StoreRules {
     stores = keyspace.stores();
   }
 
+  /** Forgets what a command has left behind that did not run to its end. */
+  void recycle() {
+    written.clear();
+    wanted.clear();
+    wantedBytes = 0;
+    hasLoaded = false;
+    loadedBytes = 0;
+    entry.clear();
+  }
+
   /**
    * Checks a command against its store's permissions and limits before it runs.
    *

@@ -63,6 +63,7 @@ public final class StringValues {
 
   /** Replies with a range of a key's string. A large one is sent from where it is stored. */
   public void reply(Entry entry, int from, int length, RespWriter out) {
+    entry.requireLoaded();
     if (length < Arena.SHARED_MIN) {
       out.bulk(entry.bytes(), entry.valueOffset() + from, length);
     } else {

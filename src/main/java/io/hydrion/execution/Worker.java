@@ -375,6 +375,31 @@ public final class Worker implements MessageSender {
   }
 
   /**
+   * Forgets the last client and its commands, before the worker returns to its pool. Background
+   * work looks up keys through {@link #request}, whose command decides what a lookup does.
+   */
+  void recycle() {
+    reset();
+    out.setResp3(false);
+    request.recycle();
+    nested.forEach(Request::recycle);
+    if (servingRequest != null) {
+      servingRequest.recycle();
+    }
+    if (storeRules != null) {
+      storeRules.recycle();
+    }
+    current = null;
+    admission = null;
+    longBatch = null;
+    servedUnconfirmed = null;
+    hasQueuedOwnMessage = false;
+    hasReadAsPrimary = false;
+    nestedMicros = 0;
+    nestedQueryNanos = 0;
+  }
+
+  /**
    * Ends the batch started by {@link #begin}: releases the locks and commits staged journal
    * records.
    */

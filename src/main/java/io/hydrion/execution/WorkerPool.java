@@ -27,7 +27,13 @@ public final class WorkerPool {
     return kept == null ? new Worker(context) : kept;
   }
 
+  /** Takes a worker back. Its next borrower finds nothing of the commands that it has run. */
   public void release(Worker worker) {
+    worker.recycle();
+    keep(worker);
+  }
+
+  private void keep(Worker worker) {
     if (!idle.offer(worker)) {
       worker.retire();
     }
@@ -39,7 +45,7 @@ public final class WorkerPool {
       Worker worker = idle.poll();
       if (worker != null) {
         worker.forgetValues();
-        release(worker);
+        keep(worker);
       }
     }
   }

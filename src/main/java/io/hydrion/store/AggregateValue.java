@@ -56,6 +56,7 @@ public abstract class AggregateValue implements Value {
 
   /** The value of an entry, for reading, copying or freeing, not for changing. */
   public static AggregateValue of(Partition partition, Entry entry) {
+    entry.requireLoaded();
     AggregateValue value = partition.types().create(NO_OWNER, partition, entry);
     value.open(partition, entry);
     return value;
@@ -71,6 +72,7 @@ public abstract class AggregateValue implements Value {
 
   /** Points this flyweight at the value of an entry that has just been looked up. */
   public void open(Partition ofPartition, Entry ofEntry) {
+    ofEntry.requireLoaded();
     // Assign only references that changed, which is rare: storing into an old-generation object
     // costs a GC write barrier.
     if (partition != ofPartition) {

@@ -188,6 +188,17 @@ public final class Entry {
     return (header >>> 4 & 0xf) == Encoding.COLD.id();
   }
 
+  /**
+   * Keeps the bytes of a stub from being read or edited as a value, which would corrupt memory.
+   *
+   * @throws IllegalStateException if the record is a stub
+   */
+  public void requireLoaded() {
+    if (isCold() && exists()) {
+      throw new IllegalStateException("the value has not been loaded");
+    }
+  }
+
   public boolean isCompressed() {
     return (header >>> 4 & 0xf) == Encoding.COMPRESSED.id();
   }
@@ -236,6 +247,7 @@ public final class Entry {
   }
 
   public byte[] copyValue() {
+    requireLoaded();
     return Copies.of(chunk, valueOffset, valueLength);
   }
 

@@ -322,6 +322,7 @@ public final class Partition {
 
   /** The value of a record that {@linkplain Entry#isObject is an object}. */
   public ObjectValue object(Entry entry) {
+    entry.requireLoaded();
     return objects.get(entry.handle());
   }
 
