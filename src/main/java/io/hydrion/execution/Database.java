@@ -19,6 +19,7 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
+import io.hydrion.store.PartitionScanner.FieldExpiryVisitor;
 import io.hydrion.store.Shard;
 import io.hydrion.store.Stores;
 import io.hydrion.store.ValueType;
@@ -29,6 +30,8 @@ import io.hydrion.store.policy.MissRatioCurve;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.store.type.ValueDraft;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The keys of one database as a command sees them: expired keys do not exist, a lookup updates
@@ -36,6 +39,13 @@ import org.jspecify.annotations.Nullable;
  * clients. Belongs to a worker; the locks of the keys' shards are held.
  */
 public final class Database implements AggregateValue.Owner {
+  private static final Logger LOG = LoggerFactory.getLogger(Database.class);
+
+  /**
+   * Loading this many bytes from disk counts as much as sweeping one field, so that a step of
+   * background expiry brings only a bounded amount into memory.
+   */
+  private static final int LOADED_BYTES_PER_FIELD = 1024;
 
   private final Request request;
   private final Worker worker;
@@ -388,19 +398,29 @@ public final class Database implements AggregateValue.Owner {
     signals.ready(to);
   }
 
-  /** Removes up to {@code most} expired fields of a key's hash, and returns how many it found. */
-  public int sweepFields(Entry entry, int most) {
+  /**
+   * Removes a key if it has expired, or else up to {@code most} expired fields of its hash. This is
+   * for background work, which a failure of one key must not stop.
+   *
+   * @return the work done, counted in fields and at least 1, or {@link FieldExpiryVisitor#FAILED}
+   */
+  public int sweep(Entry entry, int most) {
     try {
+      boolean wasCold = entry.isCold();
       if (!peek(entry)) {
         return 1;
       }
+      long loaded = wasCold ? partition(entry).bytesOf(entry) : 0;
+      HashValue fields = values.hash(entry);
+      int met = fields.sweep(most);
+      signals.expiredFields(entry, fields);
+      return Math.max(1, met) + (int) (loaded / LOADED_BYTES_PER_FIELD);
     } catch (TierException | NoMemoryException e) {
-      return 1; // retry this hash later; other keys must still expire
+      return FieldExpiryVisitor.FAILED; // the disk tier reports its own failures
+    } catch (RuntimeException e) {
+      LOG.error("The expiry of a key in database {} has failed", index, e);
+      return FieldExpiryVisitor.FAILED;
     }
-    HashValue fields = values.hash(entry);
-    int met = fields.sweep(most);
-    signals.expiredFields(entry, fields);
-    return Math.max(1, met);
   }
 
   /**

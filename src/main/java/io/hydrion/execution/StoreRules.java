@@ -266,7 +266,9 @@ public final class StoreRules {
     if (found.isCold()
         && request.command().needsValues(request)
         && (found.isString() || !request.command().group().equals("string"))) {
-      if (loadedBytes > loadMax(worker.context(), request.db().index()) && !request.isReplaying()) {
+      if (loadedBytes > loadMax(worker.context(), request.db().index())
+          && !request.isReplaying()
+          && request.command() != CommandDefinition.NONE) {
         throw new CommandError("OOM the command needs more values from disk than fit in its store");
       }
       loadedBytes += cold.load(found);
@@ -293,7 +295,7 @@ public final class StoreRules {
     }
   }
 
-  /** Moves values to disk if a command has filled its store. */
+  /** Moves values to disk if a command or a step of background work has filled its store. */
   public void demote(Request request) {
     boolean mayHaveGrown = hasLoaded || request.hasFlag(CommandFlags.CHANGES);
     hasLoaded = false;

@@ -20,6 +20,12 @@ public final class PartitionScanner {
 
   private static final int KEYS_PER_DISK_BUCKET = 8;
 
+  /**
+   * The delay before a hash that could not be swept is tried again. Without it, such hashes would
+   * use up every expiry cycle.
+   */
+  private static final long RETRY_MILLIS = 10_000;
+
   // Thread-local scratch space for sampling keys. Per-partition space would bounce between the
   // cores' caches with each sample.
   private static final ThreadLocal<IntArrayList> SAMPLED_SLOTS =
@@ -270,9 +276,12 @@ public final class PartitionScanner {
   /** A callback that removes some or all expired fields from a hash. */
   @FunctionalInterface
   public interface FieldExpiryVisitor {
+    /** The result for a hash that cannot be swept now, and is tried again later. */
+    int FAILED = -1;
+
     /**
-     * Removes expired fields from a hash, and returns about how many fields were scanned. The
-     * entry's key is a copy outside the arena.
+     * Removes expired fields from a hash, and returns about how many fields were scanned, or {@link
+     * #FAILED}. The entry's key is a copy outside the arena.
      */
     int fieldsExpired(Entry entry);
   }
@@ -304,9 +313,13 @@ public final class PartitionScanner {
               if (partition.find(entry)
                   // Reschedule the hash's expiry check, since expired fields may remain.
                   && entry.hasFieldExpiry()) {
-                partition.expiries(true).lowerDeadline(local, entry.fieldsExpireAt());
+                long next =
+                    looked == FieldExpiryVisitor.FAILED
+                        ? now + RETRY_MILLIS
+                        : entry.fieldsExpireAt();
+                partition.expiries(true).lowerDeadline(local, next);
               }
-              return looked;
+              return Math.max(1, looked);
             });
   }
 }

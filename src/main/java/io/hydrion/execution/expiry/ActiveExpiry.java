@@ -315,7 +315,7 @@ public final class ActiveExpiry {
                     worker.nowMillis(),
                     FIELDS_PER_STEP,
                     entry,
-                    hash -> db.sweepFields(hash, FIELDS_PER_STEP));
+                    hash -> db.sweep(hash, FIELDS_PER_STEP));
     return step(shard, database, step) >= FIELDS_PER_STEP;
   }
 
@@ -342,6 +342,9 @@ public final class ActiveExpiry {
       }
     } finally {
       executor.end(worker);
+    }
+    if (context.keyspace().stores().isUsed()) {
+      worker.storeRules().demote(worker.request());
     }
     executor.settle(worker);
     return looked;

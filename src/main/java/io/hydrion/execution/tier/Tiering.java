@@ -276,6 +276,7 @@ public final class Tiering implements AutoCloseable {
     } finally {
       executor.end(worker);
     }
+    worker.storeRules().demote(worker.request());
     executor.settle(worker);
   }
 
@@ -326,8 +327,11 @@ public final class Tiering implements AutoCloseable {
               // The partition may have been swapped into another database in the meantime.
               Partition partition = keyspace.shardOfSlot(key.slot()).partition(database);
               isDone[0] &= expiry.isActive() && partition != null && partition.cold() == cold;
-              if (isDone[0] && db.peek(key) && key.hasFieldExpiry()) {
-                db.sweepFields(key, EXPIRED_PER_STEP);
+              if (isDone[0]
+                  && db.partition(key).find(key)
+                  && (db.isExpired(key) || key.hasFieldExpiry())) {
+                // If this fails, the key's stub is in memory, where active expiry tries it again.
+                db.sweep(key, EXPIRED_PER_STEP);
               }
             });
       }

@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the background expiry of hash fields whose hashes are on disk. */
@@ -100,5 +101,40 @@ class ColdExpiryTest extends StoreServers {
     } finally {
       shard.unlock();
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"hybrid, false", "hybrid, true", "disk, false", "disk, true"})
+  @Integration
+  void moreHashesThanFitInMemory_expire_alsoWhileTheServerIsDown(String engine, boolean restarts) {
+    Hydrion first = startWith(engine);
+    fill(first);
+    if (restarts) {
+      first.close();
+    }
+    clock.advanceMillis(11_000);
+    awaitExpiredFields(restarts ? startWith(engine) : first);
+  }
+
+  @Test
+  @Integration
+  void hashesThatCannotBeRead_holdUpNoOtherKey_andExpireLater() {
+    Hydrion server =
+        start(
+            "a",
+            "store s maxmemory 512kb engine hybrid",
+            "store later",
+            "storage-engine faulty",
+            "shards 1");
+    fill(server);
+    HydrionClient later = in(server, "later");
+    check(later, "SET k v EX 10", "OK");
+    FaultyEngine faults = requireNonNull(FaultyEngine.OPENED.get(directory.resolve("a/tier/data")));
+    faults.damagesReads = true;
+    clock.advanceMillis(11_000);
+    await().until(() -> number(server, "later", "keys") == 0);
+    faults.damagesReads = false;
+    clock.advanceMillis(60_000);
+    awaitExpiredFields(server);
   }
 }
