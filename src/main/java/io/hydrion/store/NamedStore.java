@@ -107,7 +107,7 @@ public final class NamedStore implements EvictionPolicy.Store {
 
   @Override
   public long keys() {
-    return sum(this::demotable);
+    return sum(each -> demotable(each, options().engine()));
   }
 
   @Override
@@ -399,13 +399,21 @@ public final class NamedStore implements EvictionPolicy.Store {
 
   /** Whether the store can free memory by moving values to disk instead of evicting keys. */
   public boolean hasValuesToDemote() {
-    return isTiered() && sum(this::demotable) > 0;
+    return isTiered() && sum(each -> each.inMemory(false)) > 0;
   }
 
   /** The number of a partition's records that could free memory by moving to disk. */
-  private long demotable(Partition of) {
+  private static long demotable(Partition of, StoreOptions.Engine engine) {
     ColdKeys cold = of.cold();
-    return cold != null ? cold.demotable(options().engine()) : of.size();
+    return cold != null ? cold.demotable(engine) : of.size();
+  }
+
+  /**
+   * The way in which the next record leaves memory. Once a hybrid store has no more values to move,
+   * its keys follow them to disk, since they would otherwise have to be evicted.
+   */
+  private StoreOptions.Engine nextEngine() {
+    return keys() > 0 ? options().engine() : StoreOptions.Engine.DISK;
   }
 
   /**
@@ -438,11 +446,11 @@ public final class NamedStore implements EvictionPolicy.Store {
       return 0;
     }
     hasFilledMemory = true;
-    ColdKeys.Demotion how = demotion(nowMillis, takesLarge);
     try {
       Stores.Tier tier = keyspace.stores().openTier();
       for (int futile = 0; freed < owed && futile < FUTILE_DRAWS_MAX; ) {
-        Partition partition = drawPartition(this::demotable);
+        ColdKeys.Demotion how = demotion(nextEngine(), nowMillis, takesLarge);
+        Partition partition = drawPartition(each -> demotable(each, how.engine()));
         long step = partition == null ? 0 : demoteSome(partition, tier, how);
         futile = step > 0 ? 0 : futile + 1;
         freed += step;
@@ -475,11 +483,10 @@ public final class NamedStore implements EvictionPolicy.Store {
     }
   }
 
-  private ColdKeys.Demotion demotion(long nowMillis, boolean takesLarge) {
-    StoreOptions options = options();
+  private ColdKeys.Demotion demotion(
+      StoreOptions.Engine engine, long nowMillis, boolean takesLarge) {
     EvictionPolicy by = keyspace.stores().policy(database);
-    return new ColdKeys.Demotion(
-        options.engine(), options.compression(), by, nowMillis, takesLarge);
+    return new ColdKeys.Demotion(engine, options().compression(), by, nowMillis, takesLarge);
   }
 
   /**
@@ -491,7 +498,10 @@ public final class NamedStore implements EvictionPolicy.Store {
     for (int i = 0; i < keyspace.shardCount(); i++) {
       Partition partition = keyspace.shard(i).partition(database);
       if (partition != null) {
-        isDone &= keyspace.stores().demoteAll(partition, demotion(Long.MAX_VALUE, true));
+        isDone &=
+            keyspace
+                .stores()
+                .demoteAll(partition, demotion(options().engine(), Long.MAX_VALUE, true));
       }
     }
     return isDone;

@@ -717,4 +717,20 @@ class TieringTest extends StoreServers {
         """);
     check(client, "GET kept", value(1));
   }
+
+  @ParameterizedTest
+  @ValueSource(ints = {5, 100})
+  @Integration
+  void moreKeysThanTheirNamesFitInMemory_allStay(int length) {
+    Hydrion server = startWith(" maxdisk 10gb");
+    HydrionClient client = in(server, "s");
+    String prefix = "k".repeat(100);
+    String value = "v".repeat(length);
+    int keys = 8000;
+    IntStream.range(0, keys).forEach(i -> check(client, "SET " + prefix + i + " " + value, "OK"));
+    check(client, "DBSIZE", (long) keys);
+    IntStream.range(0, keys).forEach(i -> check(client, "GET " + prefix + i, value));
+    await().until(() -> number(server, "s", "used_memory") <= LIMIT);
+    assertThat(number(server, "s", "evicted_keys")).isZero();
+  }
 }
