@@ -210,6 +210,27 @@ public final class ColdKeys {
     return entry.isCold() ? ColdRecord.bodyLength(entry) : (int) clean.get(entry.element());
   }
 
+  /**
+   * Estimates how much more memory the partition needs to hold all its values. The size on disk
+   * does not tell, since values are serialized and compressed there.
+   *
+   * @param codec the store's compression from now on
+   * @param most the sum at which the scan may stop, which bounds what is read from disk
+   */
+  long bytesToLoad(Compression codec, long most) {
+    long[] sum = {(long) ENTRY_BYTES * absent};
+    Entry entry = new Entry();
+    for (int i = 0; i <= slotMask && onDisk > 0 && sum[0] <= most; i++) {
+      partition
+          .scanner()
+          .forEach(
+              shard.firstSlot() + i,
+              entry,
+              each -> sum[0] += each.isCold() ? ColdRecord.loadedMemory(each, codec) : 0);
+    }
+    return sum[0];
+  }
+
   // ---- changes of the partition
 
   private TierKey keyOf(Entry entry) {
@@ -481,7 +502,7 @@ public final class ColdKeys {
   }
 
   private boolean demote(Entry entry, Demotion how) {
-    long bytes = entry.recordBytes() + partition.bytesOutside(entry);
+    long bytes = partition.valueMemory(entry);
     boolean isLarge = !entry.isString() && partition.isLarge(entry);
     boolean isInUse =
         entry.hash == largeHash && how.nowMillis - largeUsedMillis < LARGE_STAYS_MILLIS;

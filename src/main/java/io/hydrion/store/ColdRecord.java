@@ -17,7 +17,8 @@ import java.util.function.BiConsumer;
  * Encoding#COMPRESSED} has a body for its value.
  *
  * <p>A <i>stub</i> is a record with {@link Encoding#COLD}, whose body is on disk. Its value is the
- * length of the body (4), the size of the value (8), and the name of an object's type.
+ * length of the body (4), the size of the value (4), the memory that the loaded record takes (4),
+ * and the name of an object's type.
  */
 public final class ColdRecord {
   static final int STUB_BYTES = 12;
@@ -146,7 +147,8 @@ public final class ColdRecord {
     byte[] name = entry.isObject() ? Bytes.of(entry.typeName()) : Bytes.EMPTY;
     Entry stub = detached(entry, Encoding.COLD, STUB_BYTES + name.length);
     Buffers.putInt(stub.chunk, stub.valueOffset, bodyLength);
-    Buffers.putLong(stub.chunk, stub.valueOffset + 4, SizeHistogram.sizeOf(partition, entry));
+    Buffers.putInt(stub.chunk, stub.valueOffset + 4, (int) SizeHistogram.sizeOf(partition, entry));
+    Buffers.putInt(stub.chunk, stub.valueOffset + 8, (int) partition.valueMemory(entry));
     Buffers.copy(name, 0, stub.chunk, stub.valueOffset + STUB_BYTES, name.length);
     return stub;
   }
@@ -164,9 +166,20 @@ public final class ColdRecord {
 
   /** The size of the value of a stub or of a compressed string, for the {@link SizeHistogram}. */
   static long size(Entry entry) {
-    return entry.isCold()
-        ? Buffers.getLong(entry.chunk, entry.valueOffset + 4)
-        : Buffers.getInt(entry.chunk, entry.valueOffset + VALUE_LENGTH);
+    return Buffers.getInt(entry.chunk, entry.valueOffset + (entry.isCold() ? 4 : VALUE_LENGTH));
+  }
+
+  /**
+   * The memory that the record of a stub takes once it is loaded, in bytes.
+   *
+   * @param codec the store's compression from now on; without one, a string does not stay
+   *     compressed
+   */
+  static long loadedMemory(Entry stub, Compression codec) {
+    long bytes = Buffers.getInt(stub.chunk, stub.valueOffset + 8);
+    return stub.isString() && codec == Compression.NONE
+        ? Math.max(bytes, stub.recordBytes() + size(stub))
+        : bytes;
   }
 
   /** Decompresses a string into a detached, read-only record. */

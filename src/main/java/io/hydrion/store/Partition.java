@@ -408,6 +408,11 @@ public final class Partition {
         + bytesOutside(entry);
   }
 
+  /** The bytes of a record and of all parts of its value, without its share of the indexes. */
+  public long valueMemory(Entry entry) {
+    return entry.recordBytes() + bytesOutside(entry);
+  }
+
   /**
    * The bytes that an entry's value uses outside the key's record, in overflow blocks or as a Java
    * object.

@@ -71,6 +71,7 @@ public final class Stores {
   private volatile Consumer<String> onDrop = name -> {};
   private volatile @Nullable MissRatioCurve serverCurve;
   private volatile EvictionPolicy serverPolicy = new RedisPolicy(MaxmemoryPolicy.NOEVICTION, 0, 0);
+  private volatile LongSupplier serverLimit = () -> 0;
 
   private volatile @Nullable Tier tier;
   private volatile @Nullable TierException openFailure;
@@ -257,6 +258,7 @@ public final class Stores {
           }
         });
     serverPolicy = value;
+    serverLimit = limit;
   }
 
   /**
@@ -366,20 +368,32 @@ public final class Stores {
   }
 
   /**
-   * Rejects a switch to ENGINE memory if the data on disk would not fit in MAXMEMORY. Reads would
-   * otherwise evict keys one by one, or push the store over its limit.
+   * Rejects a switch to ENGINE memory if the data on disk would not fit in the store's limit or in
+   * the server's. Reads would otherwise evict keys one by one.
    */
   private void requireFitWithoutDisk(StoreDefinition next) {
     NamedStore store = exists(next.number()) ? of(next.number()) : null;
-    if (store != null
-        && store.isTiered()
-        && next.options().engine() == StoreOptions.Engine.MEMORY
-        && next.options().maxmemory() > 0
-        && store.sum(Partition::memory) + store.sumCold(ColdKeys::diskBytes)
-            > next.options().maxmemory()) {
-      throw new IllegalArgumentException(
-          "ENGINE memory needs a MAXMEMORY that holds the data on disk");
+    StoreOptions options = next.options();
+    if (store == null || !store.isTiered() || options.engine() != StoreOptions.Engine.MEMORY) {
+      return;
     }
+    long ownRoom = room(options.maxmemory(), store.memory());
+    long room = Math.min(ownRoom, room(serverLimit.getAsLong(), keyspace.memory() + overhead()));
+    long needed = 0;
+    for (int i = 0; i < keyspace.shardCount() && room < Long.MAX_VALUE; i++) {
+      Partition partition = keyspace.shard(i).partition(store.database());
+      ColdKeys cold = partition != null ? partition.cold() : null;
+      needed += cold != null ? cold.bytesToLoad(options.compression(), room - needed) : 0;
+    }
+    if (needed > room) {
+      throw new IllegalArgumentException(
+          "ENGINE memory needs a %s that holds the data on disk"
+              .formatted(room == ownRoom ? "MAXMEMORY" : "maxmemory of the server"));
+    }
+  }
+
+  private static long room(long limit, long used) {
+    return limit == 0 ? Long.MAX_VALUE : Math.max(0, limit - used);
   }
 
   /**

@@ -733,4 +733,21 @@ class TieringTest extends StoreServers {
     await().until(() -> number(server, "s", "used_memory") <= LIMIT);
     assertThat(number(server, "s", "evicted_keys")).isZero();
   }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"HSET key-%s f %s", "SET key-%s %s"})
+  @Integration
+  void engineMemory_isRefused_unlessTheValuesFitOnceTheyAreLoaded(String write) {
+    Hydrion server = startWith(" compression zstd", "maxmemory 100mb");
+    HydrionClient client = in(server, "s");
+    IntStream.range(0, KEYS).forEach(i -> script(client, write.formatted(i, value(i))));
+    check(client, "STORE.ALTER s MAXMEMORY 1", "OK");
+    await().until(() -> number(server, "s", "keys_on_disk") == KEYS);
+    String alter = "STORE.ALTER s ENGINE memory COMPRESSION none MAXMEMORY ";
+    script(client, alter + "2mb => -ERR ENGINE memory needs…");
+    script(client, "CONFIG SET maxmemory 2mb; " + alter + "0 => -ERR ENGINE memory needs…");
+    script(client, "CONFIG SET maxmemory 100mb; " + alter + "4mb");
+    IntStream.range(0, KEYS).forEach(i -> assertThat(run(client, "DUMP key-" + i)).isNotNull());
+    script(client, "SET one more; DBSIZE => " + (KEYS + 1));
+  }
 }
