@@ -4,7 +4,6 @@ import io.hydrion.execution.Request;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
-import io.hydrion.store.NamedStore;
 
 /** Checks for free memory before a command that could otherwise run out of it half-way. */
 public final class MemoryCheck {
@@ -48,18 +47,6 @@ public final class MemoryCheck {
   }
 
   /**
-   * Rejects a value that is too large for its store, which would otherwise evict all other keys and
-   * then the value itself.
-   */
-  public static void forStore(Request request, long bytes) {
-    NamedStore store = request.keyspace().stores().of(request.db().index());
-    if (store != null && !store.canHold(bytes) && !request.isReplaying()) {
-      store.count(NamedStore.Count.REJECTED_WRITES);
-      throw new CommandError(store.tooLarge());
-    }
-  }
-
-  /**
    * Checks that a value may grow to {@code totalBytes}, of which {@code newBytes} are still to be
    * allocated.
    */
@@ -67,7 +54,7 @@ public final class MemoryCheck {
     if (totalBytes > valueBytesMax(request)) {
       throw new CommandError(Errors.OUT_OF_MEMORY);
     }
-    forStore(request, totalBytes);
+    request.db().requireFit(totalBytes);
     forValue(request, newBytes);
   }
 

@@ -281,6 +281,32 @@ public final class Database implements AggregateValue.Owner {
         && !request.session().isPrimary();
   }
 
+  /**
+   * Rejects a value that is too large for this database's store, which would otherwise evict all
+   * other keys and then the value itself.
+   *
+   * @throws CommandError OOM
+   */
+  public void requireFit(long bytes) {
+    NamedStore store = stores.of(index);
+    if (store != null && !store.canHold(bytes) && !request.isReplaying()) {
+      store.count(NamedStore.Count.REJECTED_WRITES);
+      throw new CommandError(store.tooLarge());
+    }
+  }
+
+  /**
+   * Checks a whole value that arrives at a key. It may always replace a value that is no smaller.
+   */
+  private void requireFit(Entry to, Partition source, Entry from) {
+    if (stores.of(index) != null) {
+      long bytes = source.valueMemory(from);
+      if (!to.exists() || bytes > partition(to).valueMemory(to)) {
+        requireFit(bytes);
+      }
+    }
+  }
+
   void store(
       Entry entry, ValueType type, Encoding encoding, int length, long expireAt, boolean keep) {
     boolean isNew = !entry.exists();
@@ -290,13 +316,10 @@ public final class Database implements AggregateValue.Owner {
     int access = isNew ? added(entry) : entry.access();
     long at = expireAt;
     NamedStore store = stores.of(index);
+    if (store != null && type == ValueType.STRING) {
+      requireFit(length); // a string can outgrow its store, e.g. by SETRANGE
+    }
     if (store != null
-        && type == ValueType.STRING
-        && !store.canHold(length)
-        && !request.isReplaying()) { // a string can outgrow its store, e.g. by SETRANGE
-      store.count(NamedStore.Count.REJECTED_WRITES);
-      throw new CommandError(store.tooLarge());
-    } else if (store != null
         && isNew
         // Apply the store's default TTL now, because adding a TTL later would copy the key and its
         // value.
@@ -384,6 +407,7 @@ public final class Database implements AggregateValue.Owner {
    * the change.
    */
   public void storeDraft(Entry to, ValueDraft draft, long expireAt) {
+    requireFit(to, draft.partition(), draft.entry());
     boolean isNew = !to.exists();
     signals.countLazyFree(to, settings.get(LAZYFREE_LAZY_SERVER_DEL));
     Entry from = draft.entry();
@@ -429,6 +453,7 @@ public final class Database implements AggregateValue.Owner {
    * @param fromDatabase the database that the record is in
    */
   public void storeCopy(Entry to, int fromDatabase, Entry from) {
+    requireFit(to, partition(fromDatabase, from), from);
     signals.replaced(to);
     partition(to).copier().storeCopy(to, partition(fromDatabase, from), from, added(to));
     stored(to, from.isBlessed());
@@ -439,6 +464,9 @@ public final class Database implements AggregateValue.Owner {
    * too.
    */
   public void storeMoved(Entry to, int fromDatabase, Entry from) {
+    if (fromDatabase != index) {
+      requireFit(to, partition(fromDatabase, from), from);
+    }
     signals.replaced(to);
     partition(to).copier().storeMoved(to, partition(fromDatabase, from), from);
     stored(to, from.isBlessed());

@@ -131,7 +131,7 @@ public final class HashImportCommands {
     for (Field field : fields) {
       bytes += RespWriter.bulkBytes(field.name().length);
     }
-    MemoryCheck.forStore(request, bytes);
+    request.db().requireFit(bytes);
     MemoryCheck.forValue(request, bytes);
     if (!request.worker().effects().tryReserve(bytes + 2L * request.length(2))) {
       throw NoMemoryException.forWork(bytes);

@@ -1,5 +1,6 @@
 package io.hydrion.command.server;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -15,6 +16,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests tenant isolation with a hostile user who may run all non-administrative commands, but only
@@ -297,5 +299,28 @@ class StoreTenantsTest extends StoreServers {
     run(admin, "STORE.ALTER own MAXMEMORY 1mb POLICY " + policy);
     assertThat(eval("for i = 1, 1000 do " + write + " end")).startsWith("-OOM");
     assertThat(number(server, "own", "used_memory")).isLessThan(2_200_000);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"SETRANGE large 2000000 x", "SADD large %s", "JSON.SET large $ \"%s\""})
+  void valueLargerThanItsStore_isRefused_howeverItArrives(String write) {
+    script(admin, "STORE.ALTER own MAXMEMORY 1mb; " + write.formatted(KB.repeat(2000)));
+    String payload = (String) requireNonNull(run(admin, "DUMP large"));
+    String error = "-OOM the value is larger than the MAXMEMORY of the store 'own'";
+    check(admin, "MOVE large own", error);
+    check(admin, "COPY large k DB own REPLACE", error);
+    assertThat(CommandTest.run(tenant, "RESTORE", "k", "0", payload, "REPLACE"))
+        .asString()
+        .startsWith("-OOM");
+    check(admin, "EXISTS large", 1L);
+    script(tenant, "SET more v; GET k => v; DBSIZE => 2");
+  }
+
+  @Test
+  void resultLargerThanItsStore_isRefused() {
+    script(admin, "STORE.ALTER own MAXMEMORY 1mb");
+    script(tenant, "SET wide " + KB.repeat(20) + "; RPUSH list" + " ide".repeat(100));
+    script(tenant, "SORT list BY nosort GET w* STORE k => -OOM the value is larger…");
+    script(tenant, "SET more v; GET k => v; DBSIZE => 4");
   }
 }

@@ -221,7 +221,7 @@ final class JsonCall {
       if (request.db().wouldEmptyTheCache(successor.bytes())) {
         throw new CommandError(Errors.OUT_OF_MEMORY);
       }
-      MemoryCheck.forStore(request, successor.bytes());
+      request.db().requireFit(successor.bytes());
       MemoryCheck.forValue(request, growth);
     }
     return growth;

@@ -125,6 +125,7 @@ final class TableChanges {
     if (bytes > MemoryCheck.valueBytesMax(request)) {
       throw new CommandError("OOM the table would not fit into maxmemory");
     }
+    request.db().requireFit(bytes);
   }
 
   /**
