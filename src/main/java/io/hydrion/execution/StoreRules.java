@@ -132,12 +132,20 @@ public final class StoreRules {
       throw failure;
     } else if (!request.command().hasOneKey()) {
       // Bring all of the command's keys into the in-memory index now. Inserting one later could
-      // move entries that the handler is using.
+      // move entries that the handler is using. A read also gets its values now, because an error
+      // can no longer be reported once the beginning of a long reply has been sent.
+      boolean loads =
+          request.command().has(CommandFlags.READONLY) && !request.command().runsScript();
       request.keys(
           (i, flags) -> {
             Partition in = partitionOf(request, i);
-            if (in != null && in.cold() != null) {
-              in.find(entry);
+            ColdKeys cold = in != null ? in.cold() : null;
+            if (in != null
+                && cold != null
+                && in.find(entry)
+                && loads
+                && !request.db().isExpired(entry)) {
+              load(request, cold, entry);
             }
           });
       entry.clear();

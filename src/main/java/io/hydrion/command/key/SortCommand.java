@@ -13,6 +13,7 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.KeyFinders;
 import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.store.Entry;
+import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.hash.HashValue;
@@ -168,9 +169,17 @@ public final class SortCommand {
     }
     if (storeAt > 0) {
       store();
+    } else if (!wanted.isEmpty() && isTiered()) {
+      // Loading a value can fail, and an error cannot follow the beginning of a reply.
+      out.collect(request.budget(), this::reply);
     } else {
       reply();
     }
+  }
+
+  private boolean isTiered() {
+    NamedStore store = request.keyspace().stores().of(request.db().index());
+    return store != null && store.isTiered();
   }
 
   /** Parses an option; returns its number of arguments. */

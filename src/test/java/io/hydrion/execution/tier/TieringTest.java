@@ -750,4 +750,22 @@ class TieringTest extends StoreServers {
     IntStream.range(0, KEYS).forEach(i -> assertThat(run(client, "DUMP key-" + i)).isNotNull());
     script(client, "SET one more; DBSIZE => " + (KEYS + 1));
   }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"MGET%s", "SORT numbers BY nosort GET key-*"})
+  @Integration
+  void longReplyOfMoreValuesThanFit_isAnError_notABrokenConnection(String read) throws IOException {
+    Hydrion server = startWith("", "maxmemory 30mb", "tier-memory 4mb");
+    HydrionClient client = in(server, "s");
+    StringBuilder keys = new StringBuilder();
+    for (int i = 0; i < 600; i++) {
+      script(client, "SET key-%1$s %2$s; RPUSH numbers %1$s".formatted(i, value(i).repeat(10)));
+      keys.append(" key-").append(i);
+    }
+    try (WireClient wire = new WireClient(server.port())) {
+      assertThat(wire.ask("SELECT s")).isEqualTo("+OK");
+      assertThat(wire.ask(read.formatted(keys))).startsWith("-OOM the command needs more");
+      assertThat(wire.ask("STRLEN key-1")).isEqualTo(":10000");
+    }
+  }
 }
