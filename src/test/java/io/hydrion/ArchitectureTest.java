@@ -209,6 +209,21 @@ class ArchitectureTest {
                 && to.isEquivalentTo(Reservation.class));
   }
 
+  /** The native code of lz4-java ends the process on an x86 CPU without AVX2. */
+  @Test
+  void lz4_isUsedOnlyAsJavaCode() {
+    Pattern nativeCode =
+        Pattern.compile(
+            "net\\.jpountz\\..*(\\.(fastest|native)\\w*\\(.*|Stream\\.<init>\\((?!.*XXHash32).*)");
+    noClasses()
+        .should()
+        .accessTargetWhere(
+            DescribedPredicate.describe(
+                "may choose native code",
+                access -> nativeCode.matcher(access.getTarget().getFullName()).matches()))
+        .check(classes);
+  }
+
   /**
    * {@code String.toLowerCase} and {@code toUpperCase} take quadratic time for some letters. {@code
    * Bytes.lower} and {@code upper} do not.

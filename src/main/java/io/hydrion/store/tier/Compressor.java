@@ -67,7 +67,8 @@ public final class Compressor {
   }
 
   private static final class Lz4 {
-    static final LZ4Factory FACTORY = LZ4Factory.fastestInstance();
+    /** The Java implementation, because the native one crashes on an x86 CPU without AVX2. */
+    static final LZ4Factory FACTORY = LZ4Factory.safeInstance();
   }
 
   private static final class Brotli {

@@ -25,7 +25,9 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import net.jpountz.lz4.LZ4Factory;
 import net.jpountz.lz4.LZ4FrameOutputStream;
+import net.jpountz.xxhash.XXHashFactory;
 
 /**
  * Compression codecs: three compressors in their native file formats, and the table encodings for
@@ -226,7 +228,14 @@ public enum Codec {
 
   private static final class Lz4Streams {
     static OutputStream encoder(OutputStream to) throws IOException {
-      return new LZ4FrameOutputStream(to);
+      // The shorter constructors choose native code, which crashes on an x86 CPU without AVX2.
+      return new LZ4FrameOutputStream(
+          to,
+          LZ4FrameOutputStream.BLOCKSIZE.SIZE_4MB,
+          -1,
+          LZ4Factory.safeInstance().fastCompressor(),
+          XXHashFactory.safeInstance().hash32(),
+          LZ4FrameOutputStream.FLG.Bits.BLOCK_INDEPENDENCE);
     }
   }
 
