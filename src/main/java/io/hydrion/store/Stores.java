@@ -398,13 +398,17 @@ public final class Stores {
 
   /**
    * Rejects a change of PERSIST on a non-empty store, because the persistence files would contain
-   * only part of its keys' history.
+   * only part of the history of its keys and definitions.
    */
   private void requireEmptyIfPersistenceChanges(int database, StoreOptions next) {
     if (exists(database)
         && options(database).persists() != next.persists()
-        && keyspace.size(database) > 0) {
-      throw new IllegalArgumentException("PERSIST can only change while the store is empty");
+        && (keyspace.size(database) > 0
+            || keyspace.catalog().entries().stream()
+                .anyMatch(entry -> entry.database() == database))) {
+      throw new IllegalArgumentException(
+          "PERSIST can only change while the store is empty, and has no indexes, dictionaries or"
+              + " views");
     }
   }
 

@@ -364,4 +364,19 @@ class StoreCommandsTest extends StoreServers {
     assertThatThrownBy(() -> start("a", "appendonly yes", "store two number 20"))
         .hasMessageContaining("it has been saved as database 17");
   }
+
+  /** The log would lack the index, but have later commands on it, and so could not be replayed. */
+  @Test
+  void persist_cannotChangeWhileTheStoreHasADefinition() {
+    Hydrion server = start("a", "store s persist no");
+    try (HydrionClient client = server.newClient()) {
+      client.call("SELECT", "s");
+      client.call("FT.CREATE", "i", "SCHEMA", "t", "TEXT");
+      assertThatThrownBy(() -> client.call("STORE.ALTER", "s", "PERSIST", "yes"))
+          .hasMessageContaining("no indexes");
+
+      client.call("FT.DROPINDEX", "i");
+      client.call("STORE.ALTER", "s", "PERSIST", "yes");
+    }
+  }
 }
