@@ -23,6 +23,7 @@ import io.hydrion.util.Scheduler;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -143,7 +144,7 @@ public final class RdbSaver implements AutoCloseable {
   }
 
   public Stats stats() {
-    return stats.get();
+    return Objects.requireNonNull(stats.get());
   }
 
   /** Whether a background save is running. */
