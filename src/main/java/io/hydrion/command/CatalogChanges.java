@@ -66,9 +66,10 @@ public final class CatalogChanges {
       RespWriter out,
       UnaryOperator<List<CatalogEntry>> plan,
       Consumer<RespWriter> reply) {
+    UnaryOperator<List<CatalogEntry>> checked = request.isCopying() ? plan : limited(request, plan);
     if (!isForCluster(request)) {
       Catalog catalog = request.keyspace().catalog();
-      List<CatalogEntry> next = plan.apply(catalog.entries());
+      List<CatalogEntry> next = checked.apply(catalog.entries());
       request.worker().keyChanges().deliver();
       catalog.replace(next);
       request.propagation().logAsSent();
@@ -80,10 +81,27 @@ public final class CatalogChanges {
           out,
           "indexes",
           nodes -> {
-            nodes.catalog().change(plan);
+            nodes.catalog().change(checked);
             return reply;
           });
     }
+  }
+
+  /** Returns a plan that also fails if the selected database's definitions exceed a limit. */
+  private static UnaryOperator<List<CatalogEntry>> limited(
+      Request request, UnaryOperator<List<CatalogEntry>> plan) {
+    Catalog catalog = request.keyspace().catalog();
+    int database = request.db().index();
+    long storeLimit = request.keyspace().stores().options(database).maxmemory();
+    long serverLimit = request.worker().context().budget().limit();
+    return entries -> {
+      List<CatalogEntry> next = plan.apply(entries);
+      String refusal = catalog.refusal(next, database, storeLimit, serverLimit);
+      if (refusal != null) {
+        throw new CommandError(refusal);
+      }
+      return next;
+    };
   }
 
   /**

@@ -174,13 +174,15 @@ public final class NamedStore implements EvictionPolicy.Store {
     return 1000 * (seconds > 0 || own == null ? seconds : own.lifetimeSeconds());
   }
 
-  /** The bytes that count towards this store's MAXMEMORY. */
+  /** The bytes that count towards this store's MAXMEMORY: its keys, definitions and indexes. */
   public long memory() {
     return sum(
             each -> {
               ColdKeys cold = each.cold();
               return each.memory() + (cold != null ? cold.cleanBytes() : 0);
             })
+        + keyspace.catalog().bytes(database)
+        + keyspace.stores().secondaryIndexBytes(database)
         + overhead();
   }
 
@@ -204,13 +206,11 @@ public final class NamedStore implements EvictionPolicy.Store {
   }
 
   /**
-   * Whether keys must be evicted, because the store is over its memory limit and cannot move values
-   * to disk, or is over its disk limit.
+   * Whether keys must be evicted. With a disk tier only MAXDISK decides that, since a key that is
+   * on disk frees hardly any memory.
    */
   public boolean isFull() {
-    return isTiered()
-        ? isOverDisk() || (!isWithinLimit() && !hasValuesToDemote())
-        : !isWithinLimit();
+    return isTiered() ? isOverDisk() : !isWithinLimit();
   }
 
   /**

@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.IntPredicate;
@@ -63,6 +64,9 @@ public final class Stores {
    */
   private final @Nullable NamedStore[] byDatabase;
 
+  /** The bytes of the indexes that modules keep on each database's keys. */
+  private final AtomicLongArray secondaryIndexBytes;
+
   private volatile List<NamedStore> all = List.of();
   private volatile Map<String, NamedStore> byName = Map.of();
   private volatile int databases;
@@ -96,6 +100,7 @@ public final class Stores {
     databases = plain;
     capacity = Math.max(plain, FIRST_NUMBER) + MAX;
     byDatabase = new NamedStore[2 * capacity];
+    secondaryIndexBytes = new AtomicLongArray(2 * capacity);
   }
 
   /**
@@ -233,6 +238,15 @@ public final class Stores {
     return sum[0];
   }
 
+  /** Counts more or fewer bytes of a database's search indexes and label indexes. */
+  public void addSecondaryIndexBytes(int database, long delta) {
+    secondaryIndexBytes.addAndGet(database, delta);
+  }
+
+  long secondaryIndexBytes(int database) {
+    return secondaryIndexBytes.get(database);
+  }
+
   /** The server-wide eviction policy, as set by maxmemory-policy. */
   public EvictionPolicy serverPolicy() {
     return serverPolicy;
@@ -339,6 +353,7 @@ public final class Stores {
       throw new IllegalArgumentException("there can be at most " + MAX + " stores");
     }
     requireEmptyIfPersistenceChanges(number, wanted.options());
+    requireRoomForDefinitions(number, wanted.options());
     return define(new StoreDefinition(wanted.name(), number, wanted.options()), false);
   }
 
@@ -358,6 +373,7 @@ public final class Stores {
       return define(next, false);
     }
     requireEmptyIfPersistenceChanges(next.number(), next.options());
+    requireRoomForDefinitions(next.number(), next.options());
     requireFitWithoutDisk(next);
     boolean isChange = exists(next.number()) && !options(next.number()).equals(next.options());
     NamedStore store = define(next, false);
@@ -365,6 +381,19 @@ public final class Stores {
       store.noteNewOptions();
     }
     return store;
+  }
+
+  /** Rejects a lower limit under which definitions would displace the store's keys. */
+  private void requireRoomForDefinitions(int database, StoreOptions next) {
+    long limit = exists(database) ? options(database).maxmemory() : 0;
+    if ((limit == 0 || next.maxmemory() < limit)
+        && !keyspace.catalog().fits(database, next.maxmemory())) {
+      throw new IllegalArgumentException(
+          "MAXMEMORY must be four times what the store's indexes, dictionaries and views take to"
+              + " define, which is "
+              + keyspace.catalog().bytes(database)
+              + " bytes");
+    }
   }
 
   /**

@@ -19,6 +19,7 @@ import io.hydrion.execution.metrics.StoreReport;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.AuditPolicy;
+import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.DatabaseSpec;
 import io.hydrion.store.ColdKeys;
@@ -85,7 +86,7 @@ public final class StoreCommands {
             .complexity("O(N), N = stores")
             .summary("Lists the names and numbers of the stores.")
             .run(StoreCommands::list),
-        row("STORE.INFO", 2, "server", "1.0.0", STALE, "name")
+        row("STORE.INFO", 2, "server", "1.0.0", STALE | CommandFlags.ALL_SHARDS, "name")
             .acl("keyspace")
             .trait(CommandTrait.READS_STORES)
             .tips("nondeterministic_output")

@@ -13,6 +13,15 @@ public interface ServerData {
 
   MemoryBudget budget();
 
+  /**
+   * Counts more or fewer bytes of an index on a database's keys, towards the limits of both the
+   * server and the store.
+   */
+  default void addIndexBytes(int database, long delta) {
+    budget().addIndexBytes(delta);
+    keyspace().stores().addSecondaryIndexBytes(database, delta);
+  }
+
   KeyListeners keyListeners();
 
   Journal journal();

@@ -2,9 +2,14 @@ package io.hydrion.store.catalog;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.store.object.ModuleInput;
+import it.unimi.dsi.fastutil.ints.Int2LongMap;
+import it.unimi.dsi.fastutil.ints.Int2LongMaps;
+import it.unimi.dsi.fastutil.ints.Int2LongOpenHashMap;
 import java.io.IOException;
 import java.util.Collections;
+import java.util.IdentityHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -14,7 +19,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The definitions that a server keeps in addition to its keys, such as search indexes. They are in
  * every snapshot, and therefore in the append log's base file, on replicas and in backups. A flush
- * removes those of its database. Thread-safe.
+ * removes those of its database. They count towards the memory of their store, and {@link #refusal}
+ * has the limits on their number and memory. Thread-safe.
  *
  * <p>In a cluster they come from the topology instead: once {@link #follow} has been called,
  * nothing else changes them.
@@ -31,10 +37,41 @@ public final class Catalog {
     List<CatalogEntry> read(ModuleInput aux) throws IOException;
   }
 
+  /** The most definitions of one database. Each change takes time in proportion to their number. */
+  private static final int DATABASE_ENTRIES_MAX = 4096;
+
+  private static final long DATABASE_BYTES_MAX = 64 << 20;
+
+  /**
+   * Eviction cannot free definitions, so they get only one in this many bytes of a memory limit.
+   */
+  private static final int SHARE = 4;
+
+  /** The definitions of a server may take this much, however low its limit is. */
+  private static final long SERVER_BYTES_MIN = 4 << 20;
+
+  /** Catalog entries with their sizes in bytes. Immutable. */
+  private record Sizes(Map<CatalogEntry, Long> byEntry, Int2LongMap byDatabase, long total) {
+    /** Returns the sizes of other entries, and measures only those that are new. */
+    Sizes of(List<CatalogEntry> entries) {
+      Map<CatalogEntry, Long> sizes = new IdentityHashMap<>(entries.size());
+      Int2LongOpenHashMap sums = new Int2LongOpenHashMap();
+      long sum = 0;
+      for (CatalogEntry entry : entries) {
+        Long known = byEntry.get(entry);
+        long bytes = known != null ? known : entry.bytes();
+        sizes.put(entry, bytes);
+        sums.addTo(entry.database(), bytes);
+        sum += bytes;
+      }
+      return new Sizes(sizes, sums, sum);
+    }
+  }
+
   private final List<Consumer<List<CatalogEntry>>> listeners = new CopyOnWriteArrayList<>();
   private volatile List<CatalogEntry> entries = List.of();
 
-  private volatile long bytes;
+  private volatile Sizes sizes = new Sizes(Map.of(), Int2LongMaps.EMPTY_MAP, 0);
 
   @GuardedBy("this")
   private boolean isShared;
@@ -57,7 +94,51 @@ public final class Catalog {
 
   /** The estimated heap size of the catalog entries, in bytes. */
   public long bytes() {
-    return bytes;
+    return sizes.total;
+  }
+
+  /** The estimated heap size of one database's catalog entries, in bytes. */
+  public long bytes(int database) {
+    return sizes.byDatabase.get(database);
+  }
+
+  /** Whether a database's definitions are within their share of a MAXMEMORY; 0 is no limit. */
+  public boolean fits(int database, long maxmemory) {
+    return fitsStore(bytes(database), maxmemory);
+  }
+
+  private static boolean fitsStore(long bytes, long maxmemory) {
+    return maxmemory == 0 || bytes <= maxmemory / SHARE;
+  }
+
+  /**
+   * Returns the error for a client's change of one database's definitions that exceeds a limit, or
+   * null. A change that makes them no larger is never refused.
+   *
+   * @param storeLimit the MAXMEMORY of the database in bytes, or 0 if it has none
+   * @param serverLimit the most bytes that the server's data may take
+   */
+  public @Nullable String refusal(
+      List<CatalogEntry> next, int database, long storeLimit, long serverLimit) {
+    Sizes after = sizes.of(next);
+    long bytes = after.byDatabase.get(database);
+    String these = "OOM indexes, dictionaries and views may take ";
+    if (bytes <= bytes(database)) {
+      return null;
+    } else if (!fitsStore(bytes, storeLimit)) {
+      return these + "a quarter of the MAXMEMORY of their store";
+    } else if (bytes > DATABASE_BYTES_MAX) {
+      return these + (DATABASE_BYTES_MAX >> 20) + " MB in each database";
+    } else if (after.total > Math.max(SERVER_BYTES_MIN, serverLimit / SHARE)) {
+      return these + "a quarter of the server's memory";
+    }
+    return count(next, database) > Math.max(DATABASE_ENTRIES_MAX, count(entries, database))
+        ? "ERR a database may have " + DATABASE_ENTRIES_MAX + " indexes, dictionaries and views"
+        : null;
+  }
+
+  private static long count(List<CatalogEntry> entries, int database) {
+    return entries.stream().filter(entry -> entry.database() == database).count();
   }
 
   /**
@@ -97,7 +178,7 @@ public final class Catalog {
     List<CatalogEntry> unique = List.copyOf(sorted);
     if (!unique.equals(entries)) {
       entries = unique;
-      bytes = unique.stream().mapToLong(CatalogEntry::bytes).sum();
+      sizes = sizes.of(unique);
       listeners.forEach(listener -> listener.accept(unique));
     }
   }

@@ -59,7 +59,7 @@ record DictionaryCommands(CatalogChanges changes) {
             "dictionary term [term ...]")
         .acl("search", "write")
         .trait(CommandTrait.USES_DATABASE)
-        .complexity("O(N), N = the terms of all dictionaries");
+        .complexity("O(N), N = the terms of the dictionary");
   }
 
   private void add(Request request, RespWriter out) {
@@ -89,11 +89,10 @@ record DictionaryCommands(CatalogChanges changes) {
           SpellingDictionary before = SpellingDictionary.find(catalog, database, words.get(1));
           SpellingDictionary after = edit.apply(before, words.subList(2, words.size()));
           growth.set(after.terms().size() - before.terms().size());
-          List<CatalogEntry> next = growth.get() == 0 ? catalog : after.storeIn(catalog);
           if (growth.get() > 0 && !isCopy) {
-            SpellingDictionary.checkLimits(next);
+            after.checkSize();
           }
-          return next;
+          return growth.get() == 0 ? catalog : after.storeIn(catalog);
         };
     changes.apply(request, out, plan, to -> to.integer(Math.abs(growth.get())));
   }

@@ -20,8 +20,6 @@ import java.util.stream.Stream;
 record IndexCatalog(List<CatalogEntry> entries, int database, boolean isCopy) {
   static final String ALIAS_ADD = "FT.ALIASADD";
 
-  private static final int INDEXES_MAX = 4096;
-
   /** The maximum total size in bytes of the commands that define one index. */
   static final int BYTES_MAX = 1 << 20;
 
@@ -74,8 +72,6 @@ record IndexCatalog(List<CatalogEntry> entries, int database, boolean isCopy) {
   List<CatalogEntry> create(List<String> command) {
     if (named(command.get(1)).isPresent() || (!isCopy && aliased(command.get(1)).isPresent())) {
       throw new CommandError("Index already exists");
-    } else if (indexes(entries).size() >= INDEXES_MAX && !isCopy) {
-      throw new CommandError("Maximum number of indexes (" + INDEXES_MAX + ") reached");
     }
     return add(checked(new CatalogEntry(database, command.get(1), List.of(command))));
   }

@@ -290,7 +290,7 @@ public final class IndexCommands {
   }
 
   private void scan(Request request, LiveIndex live, long workMax) {
-    for (long work = 0; work < workMax && IndexUpkeep.mayGrow(context.data()); ) {
+    for (long work = 0; work < workMax && IndexUpkeep.mayGrow(context.data(), live); ) {
       IndexScan scan = live.scan();
       Shard shard = scan == null ? null : scan.nextShard();
       if (scan == null || shard == null) {

@@ -6,6 +6,7 @@ import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.ModuleContext;
 import io.hydrion.module.search.index.SearchIndex;
+import io.hydrion.store.NamedStore;
 import io.hydrion.store.Shard;
 import io.hydrion.util.Uninterruptibles;
 import java.util.ArrayList;
@@ -135,7 +136,7 @@ final class IndexUpkeep {
       state.isLinked = false;
       index.allowBacklog();
       boolean hasBuilt = build(live, scan, began);
-      evictIfOverLimit();
+      evictIfOverLimit(live);
       boolean hasMerged = index.merge(!hasBuilt); // merging small segments frees memory
       state.starvedNanos = hasMerged ? 0 : state.starvedNanos;
       return hasBuilt || hasMerged;
@@ -152,14 +153,15 @@ final class IndexUpkeep {
     boolean isIdle = began - state.writtenNanos >= IDLE_NANOS;
     hasWorked |= index.merge(isIdle);
     // Recheck the memory limit: a segment merge may free less than was estimated.
-    evictIfOverLimit();
+    evictIfOverLimit(live);
 
     state.isSettled = isIdle && !hasWorked && index.backlog() == 0;
     return hasWorked;
   }
 
-  private void evictIfOverLimit() {
-    if (!data.budget().isWithinLimit()) {
+  private void evictIfOverLimit(LiveIndex live) {
+    NamedStore store = data.keyspace().stores().of(live.database());
+    if (!data.budget().isWithinLimit() || (store != null && store.isFull())) {
       data.evictSoon();
     }
   }
@@ -167,7 +169,7 @@ final class IndexUpkeep {
   private boolean build(LiveIndex live, IndexScan scan, long beganNanos) {
     LiveIndex.Upkeep state = live.upkeep;
     while (scan.progress() < 1 && System.nanoTime() - beganNanos < TIME_SLICE_NANOS) {
-      if (!mayGrow(data)) {
+      if (!mayGrow(data, live)) {
         state.starvedNanos = state.starvedNanos == 0 ? beganNanos : state.starvedNanos;
         if (beganNanos - state.starvedNanos > STARVED_NANOS_MAX) {
           throw NoMemoryException.forData(live.index().size().total());
@@ -223,7 +225,7 @@ final class IndexUpkeep {
           && !context.isLoading()
           && !live.index().isClosed()
           && scan.equals(live.scan())
-          && mayGrow(data)) {
+          && mayGrow(data, live)) {
         step(scan);
       }
     } catch (RuntimeException | OutOfMemoryError e) {
@@ -233,12 +235,21 @@ final class IndexUpkeep {
 
   /**
    * Whether there is enough memory for an index build to add more keys. It may slightly exceed
-   * maxmemory, so that a full server can restart with its indexes. Where no keys are evicted, as on
-   * a replica, only the machine's memory limits it.
+   * maxmemory and its store's MAXMEMORY, so that a full server can restart with its indexes. Where
+   * no keys are evicted, as on a replica, only the machine's memory limits it.
    */
-  static boolean mayGrow(ServerData data) {
+  static boolean mayGrow(ServerData data, LiveIndex live) {
     MemoryBudget budget = data.budget();
-    return budget.machineExcess() <= budget.capacity() / 32
-        && (!data.expiresKeys() || budget.data() - budget.limit() <= budget.limit() / 8);
+    NamedStore store = data.keyspace().stores().of(live.database());
+    boolean fits =
+        isNearlyWithin(budget.data(), budget.limit())
+            && (store == null
+                || !store.isLimited()
+                || isNearlyWithin(store.memory(), store.options().maxmemory()));
+    return budget.machineExcess() <= budget.capacity() / 32 && (fits || !data.expiresKeys());
+  }
+
+  private static boolean isNearlyWithin(long bytes, long limit) {
+    return bytes - limit <= limit / 8;
   }
 }

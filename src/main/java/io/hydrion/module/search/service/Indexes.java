@@ -16,6 +16,7 @@ import io.hydrion.module.search.schema.IndexOptions;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.security.acl.KeyPermission;
 import io.hydrion.store.Entry;
+import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
 import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.util.text.Printable;
@@ -311,14 +312,20 @@ final class Indexes implements KeyListener {
             ? "OOM there is not enough memory for the index"
             : "ERR The index has failed, see the server's log";
     long needed = live.index().size().total();
-    long retryAt = lacksMemory ? Math.max(0, freeBytes()) + needed + needed / 2 + (1 << 20) : NEVER;
+    long free = Math.max(0, freeBytes(live.database()));
+    long retryAt = lacksMemory ? free + needed + needed / 2 + (1 << 20) : NEVER;
     if (suspend(live, error, retryAt) != null) {
       LOG.error("The index {} has failed", Printable.line(live.name()), cause);
     }
   }
 
-  private long freeBytes() {
-    return data.budget().limit() - data.budget().data();
+  /** Returns the bytes that a database may still take, within its own limit and the server's. */
+  private long freeBytes(int database) {
+    long free = data.budget().limit() - data.budget().data();
+    NamedStore store = data.keyspace().stores().of(database);
+    return store == null || !store.isLimited()
+        ? free
+        : Math.min(free, store.options().maxmemory() - store.memory());
   }
 
   /**
@@ -352,8 +359,9 @@ final class Indexes implements KeyListener {
 
   /** Rebuilds the indexes that failed for lack of memory, if enough is free now. */
   void retry() {
-    long free = freeBytes();
-    reopen(each -> each.retryAtBytes <= free);
+    reopen(
+        each ->
+            each.retryAtBytes != NEVER && each.retryAtBytes <= freeBytes(each.entry.database()));
   }
 
   // ---- applying key changes

@@ -91,7 +91,9 @@ final class LiveIndex {
     keyspace = data.keyspace();
     database = entry.database();
     name = entry.name();
-    index = new SearchIndex(definition, data.budget()::addIndexBytes, indexesOfKey);
+    index =
+        new SearchIndex(
+            definition, delta -> data.addIndexBytes(entry.database(), delta), indexesOfKey);
   }
 
   int database() {

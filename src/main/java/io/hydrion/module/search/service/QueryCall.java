@@ -318,7 +318,7 @@ final class QueryCall {
         throw wouldWait();
       } else if (place() == Place.BACKGROUND) {
         LockSupport.parkNanos(WAIT_NANOS);
-      } else if (!IndexUpkeep.mayGrow(data)) {
+      } else if (!IndexUpkeep.mayGrow(data, live)) {
         throw NoMemoryException.forData(0);
       } else {
         Shard shard = scan.nextShard();

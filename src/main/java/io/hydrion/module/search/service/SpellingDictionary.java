@@ -17,12 +17,8 @@ import java.util.stream.Stream;
  */
 record SpellingDictionary(int database, String name, List<String> terms) {
   private static final String KIND = "FT.DICTADD";
-  private static final int COUNT_MAX = 1024;
 
-  /**
-   * The limit for all dictionaries together. It bounds the time for which a change locks all
-   * shards.
-   */
+  /** The limit for one dictionary. It bounds the time for which a change locks all shards. */
   static final int BYTES_MAX = 2 << 20;
 
   static SpellingDictionary find(List<CatalogEntry> catalog, int database, String name) {
@@ -77,17 +73,14 @@ record SpellingDictionary(int database, String name, List<String> terms) {
         .toList();
   }
 
-  /** Throws {@link #tooLarge} if the dictionaries in a catalog exceed their limits. */
-  static void checkLimits(List<CatalogEntry> catalog) {
-    List<CatalogEntry> all = catalog.stream().filter(entry -> entry.kind().equals(KIND)).toList();
-    if (all.size() > COUNT_MAX
-        || all.stream().mapToLong(IndexCatalog::commandBytes).sum() > BYTES_MAX) {
+  /** Throws {@link #tooLarge} if this dictionary exceeds {@link #BYTES_MAX}. */
+  void checkSize() {
+    if (entry().map(IndexCatalog::commandBytes).orElse(0L) > BYTES_MAX) {
       throw tooLarge();
     }
   }
 
   static CommandError tooLarge() {
-    return new CommandError(
-        "A server may have at most " + COUNT_MAX + " dictionaries, with 2 MB of terms in all");
+    return new CommandError("A dictionary may have at most 2 MB of terms");
   }
 }

@@ -25,7 +25,6 @@ import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
@@ -37,9 +36,7 @@ import org.jspecify.annotations.Nullable;
  * nor the data.
  */
 record ViewChanges(TableService tables) {
-  private static final int VIEWS_MAX = 1024;
-
-  /** The limit on the {@linkplain CatalogEntry#bytes memory} of all views. */
+  /** The limit on the arguments of one TABLE.APPLYVIEW, in bytes. */
   private static final int BYTES_MAX = 8 << 20;
 
   /** Runs a TABLE.SQL with CREATE VIEW or DROP VIEW. */
@@ -170,7 +167,6 @@ record ViewChanges(TableService tables) {
   private void commit(
       Request request, RespWriter out, String name, @Nullable View view, IfExists ifExists) {
     int database = request.db().index();
-    boolean isReplaying = request.isReplaying();
     request.propagation().logOnlyNamed();
     tables.catalog.apply(
         request,
@@ -190,9 +186,6 @@ record ViewChanges(TableService tables) {
           old.ifPresent(replaced -> next.remove(replaced.entry()));
           if (view != null) {
             next.add(view.entry());
-            if (!isReplaying) {
-              checkLimits(next);
-            }
           }
           return next;
         });
@@ -200,16 +193,6 @@ record ViewChanges(TableService tables) {
       List<String> words = view == null ? List.of(View.KIND, View.encode(name)) : view.words();
       Effects effect = request.propagation().effect(words.size());
       words.forEach(word -> effect.bytes(Bytes.of(word)));
-    }
-  }
-
-  private static void checkLimits(List<CatalogEntry> entries) {
-    LongSummaryStatistics bytes =
-        View.among(entries).mapToLong(view -> view.entry().bytes()).summaryStatistics();
-    if (bytes.getCount() > VIEWS_MAX || bytes.getSum() > BYTES_MAX) {
-      throw new CommandError(
-          "ERR there may be up to %s views, which take up to %s MB"
-              .formatted(VIEWS_MAX, BYTES_MAX >> 20));
     }
   }
 }

@@ -53,6 +53,13 @@ public final class LabelIndex implements KeyListener {
     final Set<ByteKey> linked = new HashSet<>();
     final KeyHashFilter filter = new KeyHashFilter();
 
+    /** The database that is charged for the postings. */
+    int database;
+
+    Indexed(int database) {
+      this.database = database;
+    }
+
     boolean contains(ByteKey key) {
       return postings.contains(key) || linked.contains(key);
     }
@@ -124,7 +131,7 @@ public final class LabelIndex implements KeyListener {
     if (partition == null || !partition.mayHave(TimeSeries.TYPE)) {
       return;
     }
-    Indexed indexed = byPartition.computeIfAbsent(partition, any -> new Indexed());
+    Indexed indexed = byPartition.computeIfAbsent(partition, any -> new Indexed(change.database()));
     if (ARRIVALS.contains(change.event()) || indexed.contains(change.key())) {
       Entry found = partition.peek(entryOf(change.key()));
       if (found != null && SeriesLinks.isSeries(found)) {
@@ -154,7 +161,7 @@ public final class LabelIndex implements KeyListener {
     }
     long before = indexed.postings.bytes();
     indexed.postings.put(key, labels);
-    context.data().budget().addIndexBytes(indexed.postings.bytes() - before);
+    context.data().addIndexBytes(indexed.database, indexed.postings.bytes() - before);
     if (hasDistantLink ? indexed.linked.add(key) : indexed.linked.remove(key)) {
       context.data().keyspace().countDistantLinks(hasDistantLink ? 1 : -1);
     }
@@ -179,12 +186,18 @@ public final class LabelIndex implements KeyListener {
         && after.mayHave(TimeSeries.TYPE)
         && (!has(after) || origin instanceof ChangeOrigin.Loader)) {
       drop(after);
-      build(context.data().keyspace().shard(shard), after);
+      build(context.data().keyspace().shard(shard), database, after);
+    }
+    Indexed arriving = after == null ? null : byPartition.get(after);
+    if (arriving != null) {
+      context.data().addIndexBytes(arriving.database, -arriving.postings.bytes());
+      arriving.database = database;
+      context.data().addIndexBytes(database, arriving.postings.bytes());
     }
   }
 
-  private void build(Shard shard, Partition partition) {
-    Indexed indexed = new Indexed();
+  private void build(Shard shard, int database, Partition partition) {
+    Indexed indexed = new Indexed(database);
     byPartition.put(partition, indexed);
     Entry entry = new Entry();
     PartitionScanner.Visitor visitor =
@@ -209,7 +222,7 @@ public final class LabelIndex implements KeyListener {
   private void drop(Partition partition) {
     Indexed indexed = byPartition.remove(partition);
     if (indexed != null) {
-      context.data().budget().addIndexBytes(-indexed.postings.bytes());
+      context.data().addIndexBytes(indexed.database, -indexed.postings.bytes());
       context.data().keyspace().countDistantLinks(-indexed.linked.size());
     }
   }

@@ -293,15 +293,14 @@ class SearchCommandsTest extends SearchServers {
   }
 
   @Test
-  void dictionaries_areLimitedTogether() {
+  void dictionary_hasALimitedSize() {
     HydrionClient client = start("a").client();
     String term = "x".repeat(1 << 20);
     assertThat(CommandTest.run(client, "FT.DICTADD", "a", term)).isEqualTo(1L);
-    assertThat(CommandTest.run(client, "FT.DICTADD", "b", "y", term))
+    assertThat(CommandTest.run(client, "FT.DICTADD", "a", "y", term + "y"))
         .asString()
         .contains("2 MB of terms");
-    check(client, "FT.DICTDUMP b", List.of());
     assertThat(CommandTest.run(client, "FT.DICTDEL", "a", term)).isEqualTo(1L);
-    assertThat(CommandTest.run(client, "FT.DICTADD", "b", "y", term)).isEqualTo(2L);
+    assertThat(CommandTest.run(client, "FT.DICTADD", "a", "y", term + "y")).isEqualTo(2L);
   }
 }
