@@ -8,6 +8,7 @@ import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.testing.CommandSamples;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.Integration;
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.StoreServers;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -21,6 +22,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -30,7 +32,6 @@ import org.junit.jupiter.params.provider.MethodSource;
  * eviction, a clean restart, a kill and a full sync. After each step the store must equal that of a
  * model server, which has no limit and never restarts.
  */
-@Integration
 class DatasetLifecycleTest extends StoreServers {
   private static final String SNAPSHOTS = "snapshots";
   private static final String FILLER = "f".repeat(20_000);
@@ -47,6 +48,13 @@ class DatasetLifecycleTest extends StoreServers {
         .flatMap(engine -> Stream.of(SNAPSHOTS, "aof", "wal").map(f -> Arguments.of(engine, f)));
   }
 
+  @Test
+  @Integration
+  void everyValueAndDefinition_survivesOnDiskWithTheAof() throws IOException {
+    everyValueAndDefinition_survives("disk", "aof");
+  }
+
+  @Nightly
   @ParameterizedTest
   @MethodSource("setups")
   void everyValueAndDefinition_survives(String engine, String format) throws IOException {
@@ -78,7 +86,9 @@ class DatasetLifecycleTest extends StoreServers {
     assertEqual(server, "a clean restart");
 
     change();
-    script(server.client(), format.equals(SNAPSHOTS) ? "SAVE" : "WAITAOF 1 0 0");
+    script(
+        server.client(),
+        format.equals(SNAPSHOTS) ? "SAVE" : "CONFIG SET appendfsync always; SET a 1");
     copyFiles(directory.resolve("server"), directory.resolve("killed"));
     server.close();
     server = start("killed", directives);

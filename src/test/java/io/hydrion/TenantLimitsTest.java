@@ -194,6 +194,8 @@ class TenantLimitsTest extends StoreServers {
   @Test
   @Nightly
   void everyCommand_withNewLongArguments_isRefusedOrStopsTakingMemory() throws IOException {
+    // What a connection holds is limited by work-memory, whose default follows this JVM's heap.
+    check(server.client(), "CONFIG SET work-memory " + MAXMEMORY, "OK");
     long before = memory();
     List<String> faults = new ArrayList<>();
     for (CommandSpec command : CommandSamples.commands(context.commands())) {
