@@ -35,6 +35,11 @@ public interface ReplicatedState {
     return null;
   }
 
+  /** Whether the module cannot write its files, for example on a full disk. Does not block. */
+  default boolean isDiskFailing() {
+    return false;
+  }
+
   /**
    * Returns the end position of the module's replicated data, or 0 if there is no data. May block.
    */

@@ -244,7 +244,8 @@ public final class Replication implements AutoCloseable {
     if (backlog != null
         && backlog.diskBytes() > 0
         && ((context.flags().restrictions() & ServerFlags.DISK_FAILS) != 0
-            || context.keyspace().stores().tierFailure() != null)) {
+            || context.keyspace().stores().tierFailure() != null
+            || replicatedState.isDiskFailing())) {
       LOG.warn(
           "The disk is failing or full, so the {} bytes of the replication backlog on it are freed."
               + " Replicas that lack them need a full sync.",

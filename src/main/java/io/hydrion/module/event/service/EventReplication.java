@@ -218,6 +218,12 @@ public final class EventReplication implements ReplicatedState {
   }
 
   @Override
+  public boolean isDiskFailing() {
+    // More space does not repair damage, and the replica that is to take over may need the backlog.
+    return !events.isWritable() && !events.isDamaged();
+  }
+
+  @Override
   public @Nullable String copyError() {
     EventStore store = events.ifOpen();
     IOException loss = store != null ? new StoreReplication(store).loss() : null;
