@@ -226,9 +226,10 @@ public final class ColdKeys {
           .forEach(
               shard.firstSlot() + i,
               entry,
-              each -> sum[0] += each.isCold() ? ColdRecord.loadedMemory(each, codec) : 0);
+              each ->
+                  sum[0] += each.isCold() ? ColdRecord.loadedMemory(each, codec) + CLEAN_BYTES : 0);
     }
-    return sum[0];
+    return sum[0] + sum[0] / 16; // blocks are rounded up to their size classes
   }
 
   // ---- changes of the partition

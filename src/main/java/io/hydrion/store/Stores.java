@@ -407,18 +407,50 @@ public final class Stores {
       return;
     }
     long ownRoom = room(options.maxmemory(), store.memory());
-    long room = Math.min(ownRoom, room(serverLimit.getAsLong(), keyspace.memory() + overhead()));
-    long needed = 0;
-    for (int i = 0; i < keyspace.shardCount() && room < Long.MAX_VALUE; i++) {
-      Partition partition = keyspace.shard(i).partition(store.database());
-      ColdKeys cold = partition != null ? partition.cold() : null;
-      needed += cold != null ? cold.bytesToLoad(options.compression(), room - needed) : 0;
-    }
-    if (needed > room) {
+    long room = Math.min(ownRoom, serverRoom());
+    if (!fitsOnceLoaded(store.database(), options, room)) {
       throw new IllegalArgumentException(
           "ENGINE memory needs a %s that holds the data on disk"
               .formatted(room == ownRoom ? "MAXMEMORY" : "maxmemory of the server"));
     }
+  }
+
+  /**
+   * Whether all keys of a database can replace those of another without being evicted there. The
+   * caller holds all shard locks.
+   */
+  public boolean canTakeKeys(int from, int to) {
+    NamedStore target = of(to);
+    long inMemory = keyspace.sum(from, Partition::memory);
+    if (target != null && target.isTiered()) {
+      return target.canHold(inMemory + keyspace.sum(from, Stores::diskBytes));
+    }
+    StoreOptions options = options(to);
+    long used = inMemory + secondaryIndexBytes(from);
+    long room = room(options.maxmemory(), used);
+    boolean losesDisk = options(from).engine() != StoreOptions.Engine.MEMORY;
+    return (target == null || target.canHold(used))
+        && fitsOnceLoaded(from, options, losesDisk ? Math.min(room, serverRoom()) : room);
+  }
+
+  private static long diskBytes(Partition of) {
+    ColdKeys cold = of.cold();
+    return cold != null ? cold.diskBytes() : 0;
+  }
+
+  /** Whether a database's values on disk take at most so many bytes of memory under new options. */
+  private boolean fitsOnceLoaded(int database, StoreOptions options, long room) {
+    long needed = 0;
+    for (int i = 0; i < keyspace.shardCount() && room < Long.MAX_VALUE; i++) {
+      Partition partition = keyspace.shard(i).partition(database);
+      ColdKeys cold = partition != null ? partition.cold() : null;
+      needed += cold != null ? cold.bytesToLoad(options.compression(), room - needed) : 0;
+    }
+    return needed <= room;
+  }
+
+  private long serverRoom() {
+    return room(serverLimit.getAsLong(), keyspace.memory() + overhead());
   }
 
   private static long room(long limit, long used) {

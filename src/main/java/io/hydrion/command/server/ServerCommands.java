@@ -19,9 +19,6 @@ import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.DatabaseSpec;
 import io.hydrion.protocol.spec.ScatterPolicy.Merge;
 import io.hydrion.protocol.spec.ScatterPolicy.Target;
-import io.hydrion.store.ColdKeys;
-import io.hydrion.store.NamedStore;
-import io.hydrion.store.Partition;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Version;
 import java.util.List;
@@ -176,18 +173,11 @@ public final class ServerCommands {
 
   /** Checks that a database's keys fit within the limit of the target store. */
   private static void requireFit(Request request, int from, int to) {
-    NamedStore store = request.keyspace().stores().of(to);
-    if (store != null
-        && from != to
+    if (from != to
         && !request.isReplaying()
-        && !store.canHold(request.keyspace().sum(from, ServerCommands::bytes))) {
+        && !request.keyspace().stores().canTakeKeys(from, to)) {
       throw new CommandError(Errors.OUT_OF_MEMORY);
     }
-  }
-
-  private static long bytes(Partition of) {
-    ColdKeys cold = of.cold();
-    return of.memory() + (cold != null ? cold.diskBytes() : 0);
   }
 
   private static boolean isInt(Request request, int i) {

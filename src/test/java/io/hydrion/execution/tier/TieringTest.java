@@ -768,4 +768,41 @@ class TieringTest extends StoreServers {
       assertThat(wire.ask("STRLEN key-1")).isEqualTo(":10000");
     }
   }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "JSON.SET key-%s $ \"%s\"",
+        "HSET key-%s f %s",
+        "SET key-%s %s",
+        "RPUSH key-%s %s"
+      })
+  @Integration
+  void engineMemory_losesNoKey_atTheLowestLimitThatIsAccepted(String write) {
+    Hydrion server = startWith("");
+    HydrionClient client = in(server, "s");
+    IntStream.range(0, KEYS).forEach(i -> script(client, write.formatted(i, value(i))));
+    long limit = 1000L * KEYS;
+    while (!"OK".equals(run(client, "STORE.ALTER s ENGINE memory MAXMEMORY " + limit))) {
+      limit += limit / 100;
+      assertThat(limit).isLessThan(2000L * KEYS);
+    }
+    String read = write.startsWith("JSON") ? "JSON.GET key-" : "DUMP key-";
+    IntStream.range(0, KEYS).forEach(i -> assertThat(run(client, read + i)).isNotNull());
+    script(client, "SET one more; DBSIZE => " + (KEYS + 1));
+  }
+
+  @Test
+  @Integration
+  void swapdb_isRefused_unlessTheValuesFitOnceTheyAreLoaded() {
+    Hydrion server = startWith(" compression zstd", "maxmemory 100mb");
+    HydrionClient client = in(server, "s");
+    IntStream.range(0, KEYS).forEach(i -> script(client, "HSET key-" + i + " f " + value(i)));
+    script(client, "STORE.CREATE t MAXMEMORY 2mb => 17; SWAPDB 16 17 => -OOM…");
+    script(client, "CONFIG SET maxmemory 2mb; SWAPDB 16 1 => -OOM…");
+    script(client, "CONFIG SET maxmemory 100mb; STORE.ALTER t MAXMEMORY 4mb; SWAPDB 16 17");
+    script(client, "SELECT t");
+    IntStream.range(0, KEYS).forEach(i -> check(client, "HGET key-" + i + " f", value(i)));
+    script(client, "SET one more; DBSIZE => " + (KEYS + 1));
+  }
 }
