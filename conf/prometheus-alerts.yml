@@ -45,6 +45,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has events that workers could not handle"
           description: EVENT.GROUP LIST names the consumer group. Fix its workers, and run EVENT.GROUP REPLAY.
+      - alert: HydrionEventsSkipped
+        expr: increase(redis_event_groups_skipped_total{job="hydrion"}[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has removed events before workers could handle them"
+          description: EVENT.GROUP LIST names the consumer group. Add workers, or keep events longer with EVENT.RETAIN.
       - alert: HydrionEventWorkersLag
         expr: redis_event_groups_lag{job="hydrion"} > 10000 and deriv(redis_event_groups_lag{job="hydrion"}[10m]) >= 0
         for: 15m

@@ -3,6 +3,7 @@ package io.hydrion.command;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.GivenOptions;
 import io.hydrion.util.Slots;
 import org.jspecify.annotations.Nullable;
 
@@ -53,8 +54,13 @@ public final class ScanOptions {
   /** Parses the scan options that follow the cursor, such as MATCH and COUNT. */
   public void read() {
     String error = null;
+    // The commands of Redis let the last value of an option win.
+    GivenOptions given = what == Of.CLUSTER_KEYS ? new GivenOptions() : null;
     for (int i = cursorAt + 1; i < request.argc() && error == null; i++) {
       boolean hasValue = i + 1 < request.argc();
+      if (given != null) {
+        given.add(request.text(i, GivenOptions.NAME_MAX));
+      }
       if (hasValue && request.is(i, "count")) {
         error = readCount(++i);
       } else if (hasValue && request.is(i, "match")) {
@@ -89,9 +95,7 @@ public final class ScanOptions {
   }
 
   private @Nullable String readSlot(int i) {
-    if (slot >= 0) {
-      return "ERR SLOT option can only be specified once";
-    } else if (!request.isLong(i) || request.longAt(i) < 0 || request.longAt(i) >= Slots.COUNT) {
+    if (!request.isLong(i) || request.longAt(i) < 0 || request.longAt(i) >= Slots.COUNT) {
       return Errors.BAD_SLOT;
     }
     slot = (int) request.longAt(i);

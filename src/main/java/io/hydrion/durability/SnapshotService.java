@@ -393,6 +393,9 @@ public final class SnapshotService {
 
     void writeRest(RdbFileWriter to) throws IOException;
 
+    /** Called when a snapshot that was started for this receiver is written, or has failed. */
+    void ended();
+
     /**
      * Returns whether the receiver accepts an RDB transfer of unknown length, terminated by an EOF
      * marker.
@@ -504,10 +507,11 @@ public final class SnapshotService {
   }
 
   /** Writes an RDB snapshot for a checkpoint. It includes the stores that are not persisted. */
-  public void writeCheckpoint(Disk.Output to, RdbFileWriter.Part rest) throws IOException {
+  public void writeCheckpoint(Disk.Output to, Runnable atMoment, RdbFileWriter.Part rest)
+      throws IOException {
     acquireCopy(() -> false);
     try {
-      write(newSnapshot(null, Snapshot.Purpose.TRANSFER, () -> {}), to, false, rest);
+      write(newSnapshot(null, Snapshot.Purpose.TRANSFER, atMoment), to, false, rest);
     } finally {
       copies.release();
     }
@@ -598,7 +602,7 @@ public final class SnapshotService {
             });
         shared.put(to.purpose(), copy);
       }
-      Thread thread = new Thread(() -> write(snapshot, copy, to::writeRest), "hydrion-copy-" + id);
+      Thread thread = new Thread(() -> write(snapshot, copy, to), "hydrion-copy-" + id);
       thread.setDaemon(true);
       thread.start();
       isBegun = true;
@@ -608,6 +612,7 @@ public final class SnapshotService {
       throw e;
     } finally {
       if (!isBegun) {
+        to.ended();
         copyFiles.remove(token);
         copies.release();
       }
@@ -627,16 +632,17 @@ public final class SnapshotService {
    *
    * @param snapshot the keys to write, or null to write only functions
    */
-  private void write(@Nullable Snapshot snapshot, FullSyncSnapshot copy, RdbFileWriter.Part rest) {
+  private void write(@Nullable Snapshot snapshot, FullSyncSnapshot copy, Receiver to) {
     IOException failure = null;
     try (Disk.Output output = copy.output()) {
-      write(snapshot, output, false, copy.hasRest() ? rest : nothing -> {});
+      write(snapshot, output, false, copy.hasRest() ? to::writeRest : nothing -> {});
     } catch (IOException e) {
       failure = e;
     } catch (RuntimeException | Error e) {
       LOG.error("A snapshot for a full sync has failed", e);
       failure = new IOException(e);
     }
+    to.ended();
     copy.end(failure);
     copies.release();
   }

@@ -81,10 +81,12 @@ public final class CheckpointService {
   public ServerCheckpoint save() throws IOException {
     HeapFile data = new HeapFile();
     remember(data);
-    engine
-        .persistence
-        .snapshots()
-        .writeCheckpoint(data, to -> replication.replicatedState().write(to::writeAuxField));
+    try (ReplicatedState.Copy events = replication.replicatedState().newCopy()) {
+      engine
+          .persistence
+          .snapshots()
+          .writeCheckpoint(data, events::atMoment, to -> events.write(to::writeAuxField));
+    }
     return new ServerCheckpoint(data, changedSettings(), users(), engine.scripts.loadedSources());
   }
 

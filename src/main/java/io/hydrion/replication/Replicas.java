@@ -308,7 +308,6 @@ public final class Replicas {
    */
   public void copyTo(Replica replica, boolean tellsPlace) {
     Session session = replica.session();
-    SyncResult copied = new SyncResult(replica, tellsPlace);
     session.setPeer(Session.Peer.REPLICA);
     replica.enter(Replica.State.WAITING);
     if (!tellsPlace) {
@@ -317,6 +316,7 @@ public final class Replicas {
     LOG.info("Full resync requested by replica {}", session.address());
     this.copied.incrementAndGet();
     try {
+      SyncResult copied = new SyncResult(replica, tellsPlace);
       sentBytes.addAndGet(snapshots.send(copied));
       if (!replica.wantsFileOnly()) {
         begin(replica, !copied.findsEnd);
@@ -338,8 +338,10 @@ public final class Replicas {
     private final Replica replica;
     private final boolean tellsPlace;
     private final boolean findsEnd;
+    private final ReplicatedState.Copy rest;
 
-    SyncResult(Replica replica, boolean tellsPlace) {
+    SyncResult(Replica replica, boolean tellsPlace) throws IOException {
+      rest = (replica.knowsEvents() ? replicatedState : ReplicatedState.NONE).newCopy();
       findsEnd = replica.findsEnd() && settings.get(REPL_DISKLESS_SYNC);
       this.replica = replica;
       this.tellsPlace = tellsPlace;
@@ -367,7 +369,12 @@ public final class Replicas {
 
     @Override
     public void writeRest(RdbFileWriter to) throws IOException {
-      replicatedState.write(to::writeAuxField);
+      rest.write(to::writeAuxField);
+    }
+
+    @Override
+    public void ended() {
+      rest.close();
     }
 
     @Override
@@ -380,6 +387,7 @@ public final class Replicas {
       if (!replica.wantsFileOnly()) {
         open(replica);
       }
+      rest.atMoment(); // second, so that the backlog has every change that comes later
     }
 
     @Override

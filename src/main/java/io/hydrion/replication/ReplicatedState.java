@@ -24,13 +24,27 @@ public interface ReplicatedState {
     void write(AuxFields to) throws IOException;
   }
 
-  /**
-   * Writes auxiliary fields into a replica's full sync, covering at least the state at the time of
-   * the call.
-   */
-  default void write(AuxFields copy) throws IOException {}
+  /** The module's part of one full sync or checkpoint. Its methods are called in their order. */
+  interface Copy extends AutoCloseable {
+    /** Called at the instant of the keys' snapshot, while writes are blocked. Does not block. */
+    default void atMoment() {}
 
-  /** The error for a full sync, if {@link #write} is known to fail; else null. Does not block. */
+    /** Writes auxiliary fields that cover at least the state at that instant. */
+    default void write(AuxFields to) throws IOException {}
+
+    /** Releases what {@link #atMoment} has retained. */
+    @Override
+    default void close() {}
+  }
+
+  /** Prepares a copy, before the snapshot of the keys begins. May block. */
+  default Copy newCopy() throws IOException {
+    return new Copy() {};
+  }
+
+  /**
+   * The error for a full sync, if {@link Copy#write} is known to fail; else null. Does not block.
+   */
   default @Nullable String copyError() {
     return null;
   }
@@ -64,7 +78,7 @@ public interface ReplicatedState {
   default void notifyEnd() {}
 
   /**
-   * Accepts an auxiliary field from an incoming full sync, if {@link #write} produced it.
+   * Accepts an auxiliary field from an incoming full sync, if {@link Copy#write} produced it.
    *
    * @throws java.io.UncheckedIOException when it can't be stored
    */

@@ -93,7 +93,8 @@ final class CommandPages {
                 """
                 Commands in **bold** are not in Redis 8, and have their reply and an example here. The others reply as
                 Redis does; [Compatibility](compatibility.md) lists the exceptions. At the prompt of `hydrion cli`,
-                `HELP command` shows the syntax of each.
+                `HELP command` shows the syntax of each. A command in bold refuses an option that is given twice, unless its syntax
+                repeats the option or it is a stage of a table query.
                 """);
     List<String> sorted = new ArrayList<>(groups.keySet());
     sorted.sort(Comparator.comparing(CommandPages::title, String.CASE_INSENSITIVE_ORDER));

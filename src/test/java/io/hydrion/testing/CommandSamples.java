@@ -217,8 +217,32 @@ public final class CommandSamples {
       String key,
       String text) {
     Call call = new Call(new ArrayList<>(name), new LinkedHashSet<>());
-    syntax.forEach(argument -> append(argument, chosen, key, text, call));
+    syntax.forEach(argument -> append(argument, chosen, 1, key, text, call));
     return call;
+  }
+
+  /**
+   * Returns calls of a command that have one of its optional arguments or alternatives a number of
+   * times. They differ in their keys and texts, so that some may be valid.
+   */
+  public static List<Call> callsWith(CommandSpec command, ArgumentSpec chosen, int times) {
+    List<Call> calls = new ArrayList<>();
+    for (String key : List.of(KEYS.getOrDefault(command.group(), "list"), "other")) {
+      for (String text : List.of("a", "1", "text", "name")) {
+        List<String> name = List.of(Bytes.upper(command.fullName()).split("\\|"));
+        Call call = new Call(new ArrayList<>(name), new LinkedHashSet<>());
+        for (ArgumentSpec argument : SyntaxParser.parse(command.syntax())) {
+          if (argument.type() == ArgumentSpec.Type.KEY
+              && argument.optional()
+              && argument.multiple()) {
+            call.words.add(key); // the number of keys is 1
+          }
+          append(argument, chosen, times, key, text, call);
+        }
+        calls.add(call);
+      }
+    }
+    return calls;
   }
 
   private static boolean contains(ArgumentSpec argument, @Nullable ArgumentSpec part) {
@@ -227,7 +251,15 @@ public final class CommandSamples {
   }
 
   private static void append(
-      ArgumentSpec argument, @Nullable ArgumentSpec chosen, String key, String text, Call call) {
+      ArgumentSpec argument,
+      @Nullable ArgumentSpec chosen,
+      int times,
+      String key,
+      String text,
+      Call call) {
+    if (times > 1 && argument.equals(chosen)) {
+      append(argument, chosen, times - 1, key, text, call);
+    }
     if (argument.optional() && !contains(argument, chosen)) {
       return;
     } else if (argument.token() != null) {
@@ -239,12 +271,13 @@ public final class CommandSamples {
     }
     switch (argument.type()) {
       case PURE_TOKEN -> {}
-      case BLOCK -> argument.children().forEach(child -> append(child, chosen, key, text, call));
+      case BLOCK ->
+          argument.children().forEach(child -> append(child, chosen, times, key, text, call));
       case ONEOF -> {
         List<ArgumentSpec> all = argument.children();
         ArgumentSpec one =
             all.stream().filter(each -> contains(each, chosen)).findFirst().orElse(all.getFirst());
-        append(one, chosen, key, text, call);
+        append(one, chosen, times, key, text, call);
       }
       case KEY -> call.words.add(name.matches("dest.*|dst|newkey") ? "other" : key);
       case PATTERN -> call.words.add("*");

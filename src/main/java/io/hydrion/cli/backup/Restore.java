@@ -6,6 +6,7 @@ import io.hydrion.cli.backup.Manifest.Part;
 import io.hydrion.cli.backup.Manifest.ShardFile;
 import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.module.event.segment.EventRecord;
+import io.hydrion.module.event.service.EventReplication;
 import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.protocol.RespReader.ReplyError;
@@ -46,6 +47,9 @@ public final class Restore {
   private final long bytes;
   private long checkedBytes;
   private long events;
+
+  /** The end of the current backup file's event log at the instant of its keys. */
+  private long moment = Long.MAX_VALUE;
 
   /** For each log of a consumer group, whether the group exists after the records so far. */
   private final Map<ByteKey, Boolean> groups = new HashMap<>();
@@ -122,10 +126,12 @@ public final class Restore {
    * they can be flushed after a failure. Users come last because they may change the password.
    *
    * @param allowsEviction whether the target may evict keys
+   * @throws TransferException also if everything but some consumer groups was restored
    */
   public void into(Deployment target, UserRules.Mode userMode, boolean allowsEviction)
       throws IOException {
     Destination destination = new Destination(target, progress);
+    int restoredGroups;
     try (CommandRouter router = destination.newRouter(client -> {})) {
       List<StoreDefinition> stores =
           shards.stream().flatMap(shard -> shard.stores.stream()).toList();
@@ -143,7 +149,8 @@ public final class Restore {
         }
         destination.stores.suspendOwn(router, databases);
         new Sender(destination, router, allowsEviction).sendAll();
-        reportGroups(router);
+        restoredGroups =
+            groups.isEmpty() ? 0 : Destination.groups(router.client(router.map().owner(0)));
       } catch (IOException e) {
         destination.stores.abandon(target);
         progress.say("The target has only a part of the backup. Empty it before the next attempt.");
@@ -154,19 +161,18 @@ public final class Restore {
     progress.say(
         "Restored %s keys, %s events and %s function libraries."
             .formatted(destination.keys(), events, destination.libraries()));
+    requireGroups(restoredGroups);
   }
 
-  private void reportGroups(CommandRouter router) throws IOException {
+  private void requireGroups(int restored) throws TransferException {
     int count = Collections.frequency(groups.values(), true);
-    if (count == 0) {
-      return;
+    if (restored < count) {
+      throw new TransferException(
+          "%s of %s consumer groups were not restored, although everything else was. They need a single server or a replication group that has never had events or consumer groups"
+              .formatted(count - restored, count));
+    } else if (count > 0) {
+      progress.say("Restored " + count + " consumer groups.");
     }
-    int restored = Destination.groups(router.client(router.map().owner(0)));
-    progress.say(
-        restored >= count
-            ? "Restored " + count + " consumer groups."
-            : "Warning: %s of %s consumer groups were not restored. They need a single server or a replication group that has never had events or consumer groups."
-                .formatted(count - restored, count));
   }
 
   private final class Sender implements RdbPayloads.Sink {
@@ -258,6 +264,8 @@ public final class Restore {
     public void auxField(String name, RdbString value) throws IOException {
       if (eventsOf == null) {
         return;
+      } else if (name.equals(EventReplication.MOMENT_FIELD)) {
+        moment = EventReplication.moment(value.bytes(), value.offset(), value.length());
       }
       List<Entry> records = new ArrayList<>();
       eventsOf.forEachOwnRecord(
@@ -265,6 +273,9 @@ public final class Restore {
           value,
           record -> {
             if (record.kind() == EventRecord.Kind.GROUP) {
+              if (record.position() >= moment) {
+                return; // it may acknowledge an event whose effects the keys lack
+              }
               groups.put(new ByteKey(record.streamBytes()), record.data().length > 0);
               if (router.map().isCluster()) {
                 return;

@@ -76,12 +76,12 @@ public final class ClusterScanCommand {
   }
 
   private void clusterScan(Request request, RespWriter out) {
+    ScanOptions options = new ScanOptions(request, ScanOptions.Of.CLUSTER_KEYS, 1);
+    options.read();
     Cluster cluster = currentCluster.get();
     if (cluster == null) {
       throw new CommandError(Errors.CLUSTER_DISABLED);
     }
-    ScanOptions options = new ScanOptions(request, ScanOptions.Of.CLUSTER_KEYS, 1);
-    options.read();
     KeyFilter filter = new KeyFilter(request, true);
     filter.match(options.pattern());
     String type = options.type();

@@ -15,6 +15,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.GivenOptions;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Slots;
 import java.util.Arrays;
@@ -70,7 +71,9 @@ public final class KeyTreeCommand {
     KeyTree.Options options = new KeyTree.Options();
     byte[] glob = {'*'};
     int count = COUNT_DEFAULT;
+    GivenOptions given = new GivenOptions();
     for (int i = 3; i < request.argc(); i += 2) {
+      given.add(request.text(i - 1, GivenOptions.NAME_MAX));
       if (request.is(i - 1, "prefix")) {
         options.prefix = bytes(request, i, KeyTree.NAME_MAX);
       } else if (request.is(i - 1, "delimiter")) {

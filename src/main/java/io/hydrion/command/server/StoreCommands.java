@@ -17,6 +17,7 @@ import io.hydrion.execution.Databases;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.metrics.StoreReport;
 import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.GivenOptions;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.AuditPolicy;
 import io.hydrion.protocol.spec.CommandTrait;
@@ -150,7 +151,12 @@ public final class StoreCommands {
         request, out, "stores", cluster -> checked(() -> change.apply(cluster.stores())));
   }
 
+  /** Returns the arguments from an index on, after checking that no option is repeated. */
   private static List<String> words(Request request, int from) {
+    GivenOptions given = new GivenOptions();
+    for (int i = 2; i < Math.min(request.argc(), WORDS_MAX); i += 2) {
+      given.add(request.text(i, GivenOptions.NAME_MAX));
+    }
     return IntStream.range(from, Math.min(request.argc(), WORDS_MAX + from + 1))
         .mapToObj(i -> request.text(i, WORD_LENGTH_MAX))
         .toList();

@@ -33,7 +33,9 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -129,8 +131,52 @@ class BackupTest extends Deployments {
     call(used, "EVENT.GROUP CREATE other");
     assertFails(restore(used.port()), "has consumer groups");
     call(used, "EVENT.GROUP DESTROY other");
-    assertSucceeds(restore(used.port()));
-    assertThat(output()).contains("1 of 1 consumer groups were not restored");
+    assertFails(restore(used.port()), "1 of 1 consumer groups were not restored");
+  }
+
+  @Test
+  void readModelBackedUpUnderLoad_isCompleteOnceItsGroupHasCaughtUp() throws Exception {
+    int events = 1000;
+    Hydrion source = server("events-durability", "async");
+    call(source, "EVENT.APPEND a x" + " EVENT x".repeat(events - 1));
+    call(source, "EVENT.GROUP CREATE g");
+    project(source, 10);
+    // These keys make the transfer begin, and keep it from ending before the worker has gone on.
+    for (int i = 0; i < 50; i++) {
+      call(source, "SETRANGE filler" + i + " 100000 x");
+    }
+    call(source, "CONFIG SET rdbcompression no rdb-key-save-delay 50000");
+    CompletableFuture<Void> backup =
+        CompletableFuture.runAsync(() -> assertSucceeds(backup(source.port())));
+    soon().until(() -> call(source, "INFO replication").contains("state=send_bulk"));
+    project(source, events);
+    call(source, "EVENT.GROUP ALTER g MAXDELIVERIES 0"); // writes a new base record
+    call(source, "EVENT.APPEND b x");
+    call(source, "CONFIG SET rdb-key-save-delay 0");
+    backup.join();
+
+    Hydrion target = server("events-durability", "async");
+    assertSucceeds(restore(target.port()));
+    assertThat(call(target, "SCARD seen")).isEqualTo("10");
+    project(target, events + 1);
+    assertThat(call(target, "SCARD seen")).isEqualTo("" + (events + 1));
+  }
+
+  /** Adds the positions of up to {@code most} events to a set, and acknowledges them. */
+  private static void project(Hydrion server, int most) {
+    List<?> events;
+    for (int left = most; left > 0; left -= events.size()) {
+      events = (List<?>) server.client().call("EVENT.READGROUP", "g", "w", "COUNT", "" + left);
+      if (events.isEmpty()) {
+        return;
+      }
+      String positions =
+          events.stream()
+              .map(each -> " " + ((List<?>) each).getFirst())
+              .collect(Collectors.joining());
+      call(server, "SADD seen" + positions);
+      call(server, "EVENT.ACK g w" + positions);
+    }
   }
 
   @Test
@@ -205,8 +251,7 @@ class BackupTest extends Deployments {
     fill(source);
     assertSucceeds(backup(source.port()));
     Hydrion target = cluster(3).getFirst();
-    assertSucceeds(restore(target.port()));
-    assertThat(output()).contains("1 of 1 consumer groups were not restored");
+    assertFails(restore(target.port()), "1 of 1 consumer groups were not restored");
     assertThat(direct(target.port(), "EVENT.GROUP LIST")).contains("not a sharded cluster");
     assertThat(allEvents(target)).isEqualTo(allEvents(source));
   }

@@ -80,6 +80,8 @@ class HttpAuthenticatorTest {
       await().until(() -> http.get("/metrics").contains("hidden"));
       assertThat(http.get("/metrics", "Authorization", basic("reader:pw")))
           .contains("redis_event_group_lag{group=\"a\\\"b\"} 0")
+          .contains("redis_event_group_skipped_total{group=\"a\\\"b\"} 0")
+          .contains("redis_event_groups_skipped_total 0")
           .doesNotContain("hidden");
     }
   }

@@ -65,7 +65,8 @@ public final class EventModule implements ServerModule {
     context.addInfo(new InfoSection("Stats", Shown.BY_DEFAULT, out -> report(events, out)));
     context.addInfo(new InfoSection("Stats", Shown.BY_DEFAULT, groups::report));
     context.addHealthCheck(() -> check(events));
-    context.addHealthCheck(groups::check);
+    context.addHealthCheck(groups::checkMemory);
+    context.addHealthCheck(groups::checkDamage);
     context.addReadinessCheck(events::fault);
     context.addLivenessCheck(
         new Watchdog.Part(

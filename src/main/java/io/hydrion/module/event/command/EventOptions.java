@@ -7,6 +7,7 @@ import io.hydrion.module.event.Selection;
 import io.hydrion.module.event.store.EventStore;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.GivenOptions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -33,6 +34,9 @@ public final class EventOptions {
       List.of("from", "type", "prefix", "cluster", "withcaughtup");
   static final List<String> SCAN = List.of("prefix", "count");
   static final List<String> RETAIN = List.of("maxcount", "maxage");
+
+  /** The options that each event of an append has for itself. */
+  private static final List<String> OF_EVENT = List.of("id", "type", "metadata");
 
   /** The options without an operand. */
   private static final Set<String> FLAGS =
@@ -78,6 +82,7 @@ public final class EventOptions {
   static EventOptions parse(Request request, int at, List<String> allowed) {
     EventOptions options = new EventOptions();
     options.dataAt = at - 1;
+    GivenOptions given = new GivenOptions();
     for (int i = at; i < request.argc(); i++) {
       int option = i;
       String name =
@@ -85,6 +90,11 @@ public final class EventOptions {
       boolean isAlone = FLAGS.contains(name);
       if (name.isEmpty() || (!isAlone && ++i == request.argc())) {
         throw new CommandError(Errors.SYNTAX);
+      }
+      if (name.equals("event")) {
+        OF_EVENT.forEach(given::forget);
+      } else if (!name.equals("type") || allowed.contains("event")) { // a filter has many types
+        given.add(name);
       }
       String error = options.set(request, name, i);
       if (error != null) {

@@ -21,6 +21,7 @@ import io.hydrion.module.event.service.EventService;
 import io.hydrion.module.event.service.GroupService;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.GivenOptions;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandTrait;
@@ -59,6 +60,11 @@ final class GroupCommands {
     T run(EventGroups groups, Caller caller) throws IOException;
   }
 
+  @FunctionalInterface
+  private interface Action {
+    void run(EventGroups groups, Caller caller) throws IOException;
+  }
+
   private final GroupService service;
   private final StoreCalls calls;
   private final Clock clock;
@@ -78,6 +84,12 @@ final class GroupCommands {
             .trait(CommandTrait.FREES_DISK)
             .summary("Tells a consumer group that a consumer has handled events.")
             .run(this::acknowledge),
+        row("EVENT.EXTEND", -4, WRITE | ALONE)
+            .syntax("group:key consumer " + POSITIONS)
+            .keys(1, 1, 1, "RW UPDATE")
+            .complexity("O(N), N = pending events of the positions' streams")
+            .summary("Restarts the time that a consumer has for events of a consumer group.")
+            .run(this::extend),
         row("EVENT.NACK", -4, WRITE | ALONE)
             .syntax("group:key consumer position:integer action=[DELAY milliseconds | PARK]")
             .keys(1, 1, 1, "RW UPDATE")
@@ -100,6 +112,13 @@ final class GroupCommands {
         row("EVENT.GROUP", -2, 0)
             .summary("Manages consumer groups, with which workers share events.")
             .container();
+    container
+        .sub("ALTER", -5, SINCE, WRITE | ALONE)
+        .syntax("group:key [TIMEOUT milliseconds] [MAXDELIVERIES count]")
+        .keys(2, 2, 1, "RW UPDATE")
+        .complexity("O(N), N = pending and parked events")
+        .summary("Changes the settings of a consumer group.")
+        .run(this::alter);
     container
         .sub("CREATE", -3, SINCE, WRITE | ALONE)
         .syntax(
@@ -160,6 +179,13 @@ final class GroupCommands {
         .complexity("O(N), N = parked events")
         .summary("Makes a consumer group deliver some or all of its parked events again.")
         .run((request, out) -> unpark(request, true));
+    container
+        .sub("SETID", 4, SINCE, WRITE | ALONE)
+        .syntax("group:key start:string")
+        .keys(2, 2, 1, "RW UPDATE")
+        .complexity("O(N), N = parked events")
+        .summary("Makes a consumer group go on from another position.")
+        .run(this::move);
     return container;
   }
 
@@ -170,6 +196,13 @@ final class GroupCommands {
     String consumer = name(request, 2);
     long[] positions = positions(request);
     replyCount(request, (groups, caller) -> groups.acknowledge(caller, group, consumer, positions));
+  }
+
+  private void extend(Request request, RespWriter out) {
+    String group = name(request, 1);
+    String consumer = name(request, 2);
+    long[] positions = positions(request);
+    replyCount(request, (groups, caller) -> groups.extend(caller, group, consumer, positions));
   }
 
   private void giveBack(Request request, RespWriter out) {
@@ -241,7 +274,8 @@ final class GroupCommands {
   /** Writes each event as an array, which all clients decode alike in RESP2 and RESP3. */
   private static void events(RespWriter out, Delivery delivery) {
     out.array(delivery.events().size());
-    for (Event event : delivery.events()) {
+    for (int i = 0; i < delivery.events().size(); i++) {
+      Event event = delivery.events().get(i);
       out.array(9);
       out.integer(event.position());
       out.bulk(Bytes.utf8(event.stream()));
@@ -251,8 +285,16 @@ final class GroupCommands {
       out.bulk(Bytes.utf8(event.id()));
       out.bulk(Bytes.utf8(event.metadata()));
       out.integer(event.timeMillis());
-      out.integer(delivery.deliveries());
+      out.integer(delivery.deliveries().get(i));
     }
+  }
+
+  private void alter(Request request, RespWriter out) {
+    String group = name(request, 2);
+    Operands options = new Operands(request, 3, "TIMEOUT", "MAXDELIVERIES");
+    long timeoutMillis = options.timeoutMillis(GroupSettings.UNCHANGED);
+    long maxDeliveries = options.maxDeliveries(GroupSettings.UNCHANGED);
+    replyOk(request, (groups, caller) -> groups.alter(caller, group, timeoutMillis, maxDeliveries));
   }
 
   private void create(Request request, RespWriter out) {
@@ -267,25 +309,13 @@ final class GroupCommands {
             options.has("PREFIX")
                 ? text(request, options.at("PREFIX"), "PREFIX", 0, SCOPE_MAX)
                 : "",
-            options.number("TIMEOUT", TIMEOUT_MILLIS, 1, GroupSettings.MILLIS_MAX),
-            options.number("MAXDELIVERIES", MAX_DELIVERIES, 0, Integer.MAX_VALUE));
+            options.timeoutMillis(TIMEOUT_MILLIS),
+            options.maxDeliveries(MAX_DELIVERIES));
     if (options.has("STREAM") && options.has("PREFIX")) {
       throw new CommandError(Errors.SYNTAX);
-    } else if (settings.maxDeliveries() == 1) {
-      throw new CommandError(
-          "ERR MAXDELIVERIES must be 0 or at least 2, or one crash would park a whole batch");
     }
-    long from =
-        options.has("FROM") && request.is(options.at("FROM"), "$")
-            ? EventGroups.NEW_ONLY
-            : options.number("FROM", 0, 0, Long.MAX_VALUE);
-    reply(
-        request,
-        (groups, caller) -> {
-          groups.create(caller, settings, from);
-          return true;
-        },
-        (to, done) -> to.ok());
+    long from = options.has("FROM") ? start(request, options.at("FROM")) : 0;
+    replyOk(request, (groups, caller) -> groups.create(caller, settings, from));
   }
 
   private void destroy(Request request, RespWriter out) {
@@ -297,6 +327,12 @@ final class GroupCommands {
     String group = name(request, 2);
     long[] positions = positions(request);
     replyCount(request, (groups, caller) -> groups.unpark(caller, group, positions, replays));
+  }
+
+  private void move(Request request, RespWriter out) {
+    String group = name(request, 2);
+    long from = start(request, 3);
+    replyOk(request, (groups, caller) -> groups.move(caller, group, from));
   }
 
   private void info(Request request, RespWriter out) {
@@ -316,12 +352,13 @@ final class GroupCommands {
 
   private static void status(RespWriter out, GroupStatus status) {
     GroupSettings settings = status.settings();
-    out.map(10);
+    out.map(11);
     field(out, "name", settings.name());
     field(out, "stream", settings.stream());
     field(out, "prefix", settings.prefix());
     field(out, "timeout", settings.timeoutMillis());
     field(out, "max-deliveries", settings.maxDeliveries());
+    field(out, "position", status.position());
     field(out, "lag", status.lag());
     field(out, "pending", status.pending());
     field(out, "parked", status.parked());
@@ -387,6 +424,16 @@ final class GroupCommands {
     calls.reply(request, store -> call.run(service.of(store), caller), reply);
   }
 
+  private void replyOk(Request request, Action action) {
+    reply(
+        request,
+        (groups, caller) -> {
+          action.run(groups, caller);
+          return true;
+        },
+        (out, done) -> out.ok());
+  }
+
   private void replyCount(Request request, Call<Integer> call) {
     reply(request, call, (out, count) -> out.integer(count));
   }
@@ -420,6 +467,16 @@ final class GroupCommands {
     return text;
   }
 
+  /** Parses where a group starts: a position, a version, or $ for new events only. */
+  private static long start(Request request, int i) {
+    if (request.is(i, "$")) {
+      return EventGroups.NEW_ONLY;
+    } else if (request.integer(i) < 0) {
+      throw new CommandError("ERR a position or version must be at least 0");
+    }
+    return request.integer(i);
+  }
+
   /** Parses the positions that follow the first three arguments. */
   private static long[] positions(Request request) {
     request.budget().reserve(2L * Long.BYTES * request.argc());
@@ -435,11 +492,13 @@ final class GroupCommands {
 
     Operands(Request request, int first, String... allowed) {
       this.request = request;
+      GivenOptions given = new GivenOptions();
       for (int i = first; i < request.argc(); i += 2) {
         String option = Bytes.upper(request.text(i));
         if (i + 1 == request.argc() || !Arrays.asList(allowed).contains(option)) {
           throw new CommandError(Errors.SYNTAX);
         }
+        given.add(option);
         found.put(option, i + 1);
       }
     }
@@ -453,7 +512,10 @@ final class GroupCommands {
     }
 
     long number(String option, long absent, long least, long most) {
-      long number = has(option) ? request.integer(at(option)) : absent;
+      if (!has(option)) {
+        return absent;
+      }
+      long number = request.integer(at(option));
       if (number < least || number > most) {
         throw new CommandError(
             "ERR "
@@ -461,6 +523,19 @@ final class GroupCommands {
                 + (number < least ? " must be at least " + least : " must be at most " + most));
       }
       return number;
+    }
+
+    long timeoutMillis(long absent) {
+      return number("TIMEOUT", absent, 1, GroupSettings.MILLIS_MAX);
+    }
+
+    long maxDeliveries(long absent) {
+      long most = number("MAXDELIVERIES", absent, 0, Integer.MAX_VALUE);
+      if (most == 1) {
+        throw new CommandError(
+            "ERR MAXDELIVERIES must be 0 or at least 2, or one crash would park a whole batch");
+      }
+      return most;
     }
 
     int count() {

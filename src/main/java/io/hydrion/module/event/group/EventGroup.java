@@ -1,6 +1,7 @@
 package io.hydrion.module.event.group;
 
 import io.hydrion.module.event.Selection;
+import io.hydrion.module.event.segment.DiskHealth;
 import io.hydrion.module.event.store.EventStore;
 import io.hydrion.module.event.store.GroupLog;
 import io.hydrion.module.event.store.StoreReads;
@@ -9,7 +10,7 @@ import java.io.IOException;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
@@ -26,9 +27,16 @@ final class EventGroup {
 
   private final EventStore store;
   private final int number;
-  private final AtomicLong totalBytes;
+  private final GroupMemory memory;
   private final Set<Runnable> waiters = ConcurrentHashMap.newKeySet();
   private volatile long dueMillis = Long.MAX_VALUE;
+  private volatile long bytes;
+
+  /** Whether a consumer may be blocked only because the group was at its limit on memory. */
+  private final AtomicBoolean wasThrottled = new AtomicBoolean();
+
+  /** Why the records cannot be loaded, or null. The state is then null, or has only settings. */
+  private volatile @Nullable IOException damage;
 
   /**
    * Guards the fields below. It is held while events are read, but not while records are written.
@@ -37,15 +45,11 @@ final class EventGroup {
 
   private GroupLog log;
   private @Nullable GroupState state;
-  private long bytes;
 
-  /**
-   * @param totalBytes the memory of all groups, to which this one adds its own
-   */
-  EventGroup(EventStore store, int number, AtomicLong totalBytes) {
+  EventGroup(EventStore store, int number, GroupMemory memory) {
     this.store = store;
     this.number = number;
-    this.totalBytes = totalBytes;
+    this.memory = memory;
     log = new GroupLog(store, number);
   }
 
@@ -63,7 +67,7 @@ final class EventGroup {
     try {
       if (!log.isCurrent()) {
         GroupLog loaded = new GroupLog(store, number);
-        state = GroupRecord.read(loaded.load());
+        load(loaded);
         log = loaded;
         wake();
       }
@@ -73,8 +77,37 @@ final class EventGroup {
       dueMillis = next == null ? Long.MAX_VALUE : next.lease().dueMillis();
       long before = bytes;
       bytes = state == null ? 0 : state.bytes();
-      totalBytes.addAndGet(bytes - before);
+      memory.changed(before, bytes);
       lock.unlock();
+    }
+  }
+
+  private void load(GroupLog from) throws IOException {
+    try {
+      state = GroupRecord.read(from.load());
+      damage = null;
+    } catch (IOException e) {
+      requireDamage(e);
+      state = loadSettings(from);
+      damage = e;
+    }
+  }
+
+  /** Returns an empty group with the settings of a damaged one; null if they are damaged too. */
+  private static @Nullable GroupState loadSettings(GroupLog from) throws IOException {
+    try {
+      GroupState base = GroupRecord.read(from.readBase());
+      return base == null ? null : new GroupState(base.settings);
+    } catch (IOException e) {
+      requireDamage(e);
+      return null;
+    }
+  }
+
+  /** Rethrows a failure that may be gone at the next attempt. */
+  private static void requireDamage(IOException failure) throws IOException {
+    if (!DiskHealth.isDamage(failure) && !(failure instanceof GroupRecord.InvalidException)) {
+      throw failure;
     }
   }
 
@@ -82,11 +115,11 @@ final class EventGroup {
   boolean create(GroupState created) throws IOException {
     return confirmed(
         existing -> {
-          if (existing == null) {
-            log.write(created.save(true), true, false);
-            state = created;
+          boolean isFree = existing == null && damage == null;
+          if (isFree) {
+            replace(created);
           }
-          return existing == null;
+          return isFree;
         });
   }
 
@@ -96,9 +129,26 @@ final class EventGroup {
     log.requireWritable();
   }
 
+  /** Returns the group's limit on memory, in bytes. */
+  long bytesMax() {
+    long limit = memory.limit(bytes);
+    if (bytes >= limit) {
+      wasThrottled.set(true);
+    }
+    return limit;
+  }
+
+  /** Makes a state the group's, and submits all of it. */
+  void replace(GroupState whole) {
+    log.write(whole.save(true), true, false);
+    state = whole;
+    wake();
+  }
+
   void destroy() {
     log.write(Bytes.EMPTY, true, true);
     state = null;
+    damage = null;
     wake();
   }
 
@@ -126,9 +176,28 @@ final class EventGroup {
     waiters.forEach(Runnable::run);
   }
 
+  /** Wakes the consumers if a timeout or delay has ended, or the group has memory again. */
   void wakeIfDue(long nowMillis) {
-    if (dueMillis <= nowMillis) {
+    if (dueMillis <= nowMillis || (!isThrottled() && wasThrottled.getAndSet(false))) {
       wake();
+    }
+  }
+
+  boolean isThrottled() {
+    long own = bytes;
+    return own > 0 && own >= memory.limit(own);
+  }
+
+  boolean isDamaged() {
+    return damage != null;
+  }
+
+  void requireIntact() throws IOException {
+    IOException why = damage;
+    if (why != null) {
+      throw new IOException(
+          "A consumer group is damaged: %s. %s".formatted(why.getMessage(), DiskHealth.REMEDY),
+          why);
     }
   }
 }

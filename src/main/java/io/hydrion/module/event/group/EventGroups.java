@@ -12,12 +12,13 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
@@ -28,19 +29,14 @@ import org.jspecify.annotations.Nullable;
 /**
  * The consumer groups of an event store. Operations block until their effect is as durable as an
  * acknowledged event. They throw {@link GroupException} for an unknown group, and fail like an
- * append if the store refuses the write. Thread-safe.
+ * append if the store refuses the write. A group with a damaged record can only be destroyed; its
+ * other operations throw {@link IOException}. Thread-safe.
  */
 public final class EventGroups {
   /** The start of a group that reads only new events. */
   public static final long NEW_ONLY = -1;
 
   static final int GROUPS_MAX = 1000;
-
-  /** The most pending events of a group, and the most parked ones. */
-  static final int EVENTS_MAX = 10_000;
-
-  /** Replaces {@link #EVENTS_MAX} while all groups together exceed their memory. */
-  static final int EVENTS_MIN = 10;
 
   /** The work that one request may spend on counting lag, and what each group gets beyond that. */
   private static final long COUNT_COST = 16 * GroupReads.COST_MAX;
@@ -67,21 +63,23 @@ public final class EventGroups {
    * @param signal if there are no events, completes when there may be some; the caller must
    *     complete it if it does not wait that long
    */
-  public record Delivery(List<Event> events, long deliveries, CompletableFuture<Void> signal) {}
+  public record Delivery(
+      List<Event> events, List<Long> deliveries, CompletableFuture<Void> signal) {}
 
   private interface Change {
-    int apply(GroupState state);
+    int apply(GroupState state, long bytesMax);
+  }
+
+  private interface Rewrite {
+    GroupState apply(GroupState state) throws IOException;
   }
 
   private final EventStore store;
   private final ReadMemory memory;
   private final Clock clock;
-  private final LongSupplier bytesMax;
-  private final AtomicLong bytes = new AtomicLong();
+  private final GroupMemory groupMemory;
+  private final LongAdder skipped = new LongAdder();
   private final List<EventGroup> groups;
-
-  /** Whether a consumer may be blocked only because of {@link #EVENTS_MIN}. */
-  private final AtomicBoolean hasThrottled = new AtomicBoolean();
 
   /** Held while a group is created or destroyed, and while {@link #names} is rebuilt. */
   private final ReentrantLock namesLock = new ReentrantLock();
@@ -96,38 +94,40 @@ public final class EventGroups {
     this.store = store;
     this.memory = memory;
     this.clock = clock;
-    this.bytesMax = bytesMax;
-    groups = IntStream.range(0, GROUPS_MAX).mapToObj(i -> new EventGroup(store, i, bytes)).toList();
+    groupMemory = new GroupMemory(bytesMax);
+    groups =
+        IntStream.range(0, GROUPS_MAX)
+            .mapToObj(i -> new EventGroup(store, i, groupMemory))
+            .toList();
   }
 
   /** The estimated memory of all groups, in bytes. Does not block. */
   public long bytes() {
-    return bytes.get();
+    return groupMemory.bytes();
   }
 
-  /** Whether all groups together exceed their memory, and so have lower limits. Does not block. */
+  /** The number of events that groups have skipped since this was created. Does not block. */
+  public long skipped() {
+    return skipped.sum();
+  }
+
+  /** Whether some group is at its limit on memory. Does not block. */
   public boolean isThrottled() {
-    return bytes.get() >= bytesMax.getAsLong();
+    return groups.stream().anyMatch(EventGroup::isThrottled);
+  }
+
+  /** Whether some group could not be loaded because of a damaged record. Does not block. */
+  public boolean isDamaged() {
+    return groups.stream().anyMatch(EventGroup::isDamaged);
   }
 
   /**
-   * Wakes the blocked consumers of groups in which a timeout or delay has ended, and all of them
-   * when the throttling has ended. Does not block.
+   * Wakes the blocked consumers of groups in which a timeout or delay has ended, or that have
+   * memory again. Does not block.
    */
   public void wakeDue() {
-    if (!isThrottled() && hasThrottled.getAndSet(false)) {
-      names.values().forEach(EventGroup::wake);
-    }
     long now = clock.millis();
     names.values().forEach(group -> group.wakeIfDue(now));
-  }
-
-  private int limit() {
-    if (!isThrottled()) {
-      return EVENTS_MAX;
-    }
-    hasThrottled.set(true);
-    return EVENTS_MIN;
   }
 
   // ---- finding groups
@@ -157,6 +157,11 @@ public final class EventGroups {
       group = findAll().get(name);
     }
     if (group == null) {
+      for (EventGroup other : groups) {
+        if (other.isDamaged() && nameOf(other).isEmpty()) {
+          other.requireIntact(); // it may be the one with this name
+        }
+      }
       GroupLog.confirmRead(store);
       throw noGroup();
     }
@@ -166,7 +171,7 @@ public final class EventGroups {
   /**
    * Checks that a group has not been destroyed since it was found, and that the caller may use it.
    */
-  private static GroupState check(Caller caller, String name, @Nullable GroupState state) {
+  private static GroupState authorize(Caller caller, String name, @Nullable GroupState state) {
     if (state == null || !state.settings.name().equals(name)) {
       throw noGroup();
     } else if (!caller.mayUse.test(state.settings)) {
@@ -175,11 +180,19 @@ public final class EventGroups {
     return state;
   }
 
+  /** Like {@link #authorize}, but also checks that the group is not damaged. */
+  private static GroupState check(
+      Caller caller, String name, EventGroup group, @Nullable GroupState found) throws IOException {
+    GroupState state = authorize(caller, name, found);
+    group.requireIntact();
+    return state;
+  }
+
   private static GroupException noGroup() {
     return new GroupException("NOGROUP No such consumer group");
   }
 
-  // ---- creating and destroying
+  // ---- creating, changing and destroying
 
   /**
    * Creates a group.
@@ -187,13 +200,8 @@ public final class EventGroups {
    * @param from its first position, or version if it reads one event stream; or {@link #NEW_ONLY}
    */
   public void create(Caller caller, GroupSettings settings, long from) throws IOException {
-    GroupState created = check(caller, settings.name(), new GroupState(settings));
-    String stream = settings.stream();
-    long end = stream == null ? store.end() : store.versions(stream).next();
-    if (from > end) {
-      throw new GroupException("ERR FROM is beyond the end of the events, which is " + end);
-    }
-    created.cursor = from == NEW_ONLY ? end : from;
+    GroupState created = authorize(caller, settings.name(), new GroupState(settings));
+    created.cursor = start(settings, from);
     namesLock.lock();
     try {
       if (findAll().containsKey(settings.name())) {
@@ -211,6 +219,47 @@ public final class EventGroups {
     }
   }
 
+  private long start(GroupSettings settings, long from) throws IOException {
+    String stream = settings.stream();
+    long end = stream == null ? store.end() : store.versions(stream).next();
+    if (from > end) {
+      throw new GroupException("ERR " + from + " is beyond the end of the events, which is " + end);
+    }
+    return from == NEW_ONLY ? end : from;
+  }
+
+  /** Changes a group's settings, except those that are {@link GroupSettings#UNCHANGED}. */
+  public void alter(Caller caller, String name, long timeoutMillis, long maxDeliveries)
+      throws IOException {
+    rewrite(
+        caller,
+        name,
+        state -> {
+          state.alter(state.settings.with(timeoutMillis, maxDeliveries));
+          return state;
+        });
+  }
+
+  /**
+   * Makes a group go on from another place, and takes all events from its consumers.
+   *
+   * @param from as for {@link #create}
+   */
+  public void move(Caller caller, String name, long from) throws IOException {
+    rewrite(caller, name, state -> state.movedTo(start(state.settings, from)));
+  }
+
+  private void rewrite(Caller caller, String name, Rewrite rewrite) throws IOException {
+    EventGroup group = find(name);
+    group.confirmed(
+        found -> {
+          GroupState state = check(caller, name, group, found);
+          group.requireWritable();
+          group.replace(rewrite.apply(state));
+          return true;
+        });
+  }
+
   /** Destroys a group; returns whether it existed. Its events stay. */
   public boolean destroy(Caller caller, String name) throws IOException {
     namesLock.lock();
@@ -222,7 +271,7 @@ public final class EventGroups {
       }
       return group.confirmed(
           state -> {
-            check(caller, name, state);
+            authorize(caller, name, state);
             group.destroy();
             return true;
           });
@@ -241,11 +290,12 @@ public final class EventGroups {
       throws IOException {
     EventGroup group = find(name);
     CompletableFuture<Void> signal =
-        group.locked(state -> group.newSignal(check(caller, name, state).settings.selection()));
+        group.locked(
+            state -> group.newSignal(check(caller, name, group, state).settings.selection()));
     GroupReads.Task<GroupBatch> step =
         reads ->
             group.confirmed(
-                state -> deliver(group, check(caller, name, state), reads, consumer, count));
+                state -> deliver(group, check(caller, name, group, state), reads, consumer, count));
     try {
       while (true) {
         Held<GroupBatch> held = GroupReads.run(store, memory, caller.reader, step);
@@ -266,20 +316,25 @@ public final class EventGroups {
       EventGroup group, GroupState state, GroupReads reads, String consumer, int count)
       throws IOException {
     group.requireWritable();
-    int limit = limit();
-    GroupBatch batch = new GroupBatch(state, reads, consumer, clock.millis(), count, limit);
-    batch.fill();
+    long bytesMax = group.bytesMax();
+    long skippedBefore = state.skipped;
+    GroupBatch batch = new GroupBatch(state, reads, consumer, clock.millis(), count, bytesMax);
+    try {
+      batch.fill();
+    } finally {
+      skipped.add(state.skipped - skippedBefore);
+    }
     // Deliveries would never stop using up the disk space that is reserved for scavenging.
     group.save(false);
-    wakeIfDeliverable(group, state, limit);
+    wakeIfDeliverable(group, state, bytesMax);
     return batch;
   }
 
   /**
    * Wakes blocked consumers if a stream has become free, or the group is no longer at its limit.
    */
-  private static void wakeIfDeliverable(EventGroup group, GroupState state, int limit) {
-    boolean isFull = !state.canDeliver(limit);
+  private static void wakeIfDeliverable(EventGroup group, GroupState state, long bytesMax) {
+    boolean isFull = !state.canDeliver(bytesMax);
     if (!isFull && (state.wasFull || state.nextReady() != null)) {
       group.wake();
     }
@@ -292,7 +347,7 @@ public final class EventGroups {
     return change(
         caller,
         name,
-        state -> {
+        (state, bytesMax) -> {
           int count = 0;
           for (long position : positions) {
             if (state.held(consumer, position) != null) {
@@ -306,6 +361,30 @@ public final class EventGroups {
   }
 
   /**
+   * Restarts the timeout of events, and of the others that the consumer holds in their streams.
+   * Returns how many of the given events it holds.
+   */
+  public int extend(Caller caller, String name, String consumer, long[] positions)
+      throws IOException {
+    return change(
+        caller,
+        name,
+        (state, bytesMax) -> {
+          Set<String> streams = new HashSet<>();
+          int count = 0;
+          for (long position : positions) {
+            PendingEvent event = state.held(consumer, position);
+            if (event != null) {
+              streams.add(event.stream());
+              count++;
+            }
+          }
+          streams.forEach(stream -> state.extend(stream, clock.millis()));
+          return count;
+        });
+  }
+
+  /**
    * Takes an event and the later ones of its stream back from a consumer, to deliver them again
    * after a delay. Returns 1, or 0 if the consumer does not hold it.
    */
@@ -314,13 +393,13 @@ public final class EventGroups {
     return change(
         caller,
         name,
-        state -> {
+        (state, bytesMax) -> {
           PendingEvent event = state.heldOrDelayed(consumer, position, clock.millis());
           if (event == null) {
             return 0;
           }
-          state.releaseAfter(event, clock.millis());
-          if (!state.parkIfExhausted(event, limit())) {
+          state.releaseAfter(event, clock.millis(), bytesMax);
+          if (!state.parkIfExhausted(event, bytesMax)) {
             state.put(event.released(clock.millis() + delayMillis));
           }
           return 1;
@@ -332,11 +411,11 @@ public final class EventGroups {
     return change(
         caller,
         name,
-        state -> {
+        (state, bytesMax) -> {
           PendingEvent event = state.heldOrDelayed(consumer, position, clock.millis());
           if (event == null) {
             return 0;
-          } else if (!state.canPark(limit())) {
+          } else if (!state.canPark(bytesMax)) {
             throw new GroupException(
                 "ERR too many events are parked; use EVENT.GROUP REPLAY or DISCARD");
           }
@@ -356,18 +435,18 @@ public final class EventGroups {
     return change(
         caller,
         name,
-        state -> {
+        (state, bytesMax) -> {
           List<PendingEvent> events =
               state.parked().values().stream()
                   .filter(
                       event ->
                           sorted.length == 0 || Arrays.binarySearch(sorted, event.position()) >= 0)
                   .toList();
-          long now = clock.millis();
           for (PendingEvent event : events) {
-            state.remove(event.position());
             if (replays) {
-              state.put(event.with(0, event.lease()).released(now));
+              state.moveToBacklog(event);
+            } else {
+              state.remove(event.position());
             }
           }
           return events.size();
@@ -382,11 +461,12 @@ public final class EventGroups {
     int count =
         group.confirmed(
             found -> {
-              GroupState state = check(caller, name, found);
+              GroupState state = check(caller, name, group, found);
               group.requireWritable();
-              int changed = change.apply(state);
+              long bytesMax = group.bytesMax();
+              int changed = change.apply(state, bytesMax);
               group.save(true);
-              wakeIfDeliverable(group, state, limit());
+              wakeIfDeliverable(group, state, bytesMax);
               return changed;
             });
     group.wakeIfDue(clock.millis());
@@ -398,29 +478,29 @@ public final class EventGroups {
   /** Returns up to {@code count} pending or parked events from a position on, in order. */
   public List<PendingEvent> unfinished(
       Caller caller, String name, boolean isParked, long from, int count) throws IOException {
-    return find(name)
-        .confirmed(
-            found -> {
-              GroupState state = check(caller, name, found);
-              return (isParked ? state.parked().values() : state.pending())
-                  .stream()
-                      .filter(event -> event.position() >= from)
-                      .sorted(Comparator.comparingLong(PendingEvent::position))
-                      .limit(count)
-                      .toList();
-            });
+    EventGroup group = find(name);
+    return group.confirmed(
+        found -> {
+          GroupState state = check(caller, name, group, found);
+          return (isParked ? state.parked().values() : state.pending())
+              .stream()
+                  .filter(event -> event.position() >= from)
+                  .sorted(Comparator.comparingLong(PendingEvent::position))
+                  .limit(count)
+                  .toList();
+        });
   }
 
   /** Returns a group's progress. */
   public GroupStatus status(Caller caller, String name) throws IOException {
     EventGroup group = find(name);
-    group.confirmed(state -> check(caller, name, state));
+    group.confirmed(state -> check(caller, name, group, state));
     return statuses(caller, Map.of(name, group)).stream()
         .findFirst()
         .orElseThrow(EventGroups::noGroup);
   }
 
-  /** Returns the progress of all groups that the caller may use, by name. */
+  /** Returns the progress of all intact groups that the caller may use, by name. */
   public List<GroupStatus> list(Caller caller) throws IOException {
     return statuses(caller, findAll());
   }
@@ -454,6 +534,7 @@ public final class EventGroups {
             group.locked(
                 state ->
                     state != null
+                            && !group.isDamaged()
                             && state.settings.name().equals(name)
                             && caller.mayUse.test(state.settings)
                         ? new Count(state.status(reads, costMax), reads.cost())

@@ -15,31 +15,44 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses the events of one reply, and leases them to a consumer. A reply has either new events or
- * a single redelivered one, so an event that crashes its worker uses up only its own deliveries.
- * The two kinds alternate, so that neither starves the other. Used under the group's lock.
+ * Chooses the events of one reply, and leases them to a consumer. An event that is delivered again
+ * comes alone, so an event that crashes its worker uses up only its own deliveries. Such replies
+ * alternate with others, so that neither kind starves. Used under the group's lock.
+ *
+ * <p>The exception is an event that a consumer gave back after its first delivery. It has not
+ * crashed that consumer, and most failures are transient, so it does not cost a reply of its own.
  */
 final class GroupBatch {
   private final GroupState state;
   private final GroupReads reads;
   private final Lease lease;
   private final int count;
-  private final int limit;
+  private final long bytesMax;
   private final List<Event> events = new ArrayList<>();
+  private final List<Long> deliveries = new ArrayList<>();
+
+  /** The event streams whose next events may follow in this reply. */
   private final Set<String> streams = new HashSet<>();
-  private long deliveries = 1;
+
+  /** The queues of the redelivered events that share this reply. */
+  private final List<StreamQueue> retried = new ArrayList<>();
 
   /**
    * @param count the most events in the reply
-   * @param limit the most pending events of the group, and the most parked ones
+   * @param bytesMax the group's limit on memory
    */
   GroupBatch(
-      GroupState state, GroupReads reads, String consumer, long nowMillis, int count, int limit) {
+      GroupState state,
+      GroupReads reads,
+      String consumer,
+      long nowMillis,
+      int count,
+      long bytesMax) {
     this.state = state;
     this.reads = reads;
     this.count = count;
-    this.limit = limit;
-    lease = new Lease(consumer, nowMillis, nowMillis + state.settings.timeoutMillis(), true);
+    this.bytesMax = bytesMax;
+    lease = state.settings.lease(consumer, nowMillis);
   }
 
   List<Event> events() {
@@ -47,7 +60,7 @@ final class GroupBatch {
   }
 
   /** How often each of the chosen events has now been delivered. */
-  long deliveries() {
+  List<Long> deliveries() {
     return deliveries;
   }
 
@@ -59,10 +72,11 @@ final class GroupBatch {
   /** Chooses the events. Each is read before the state changes, so a failure skips nothing. */
   void fill() throws IOException {
     try {
-      if (state.hasJustRetried || !retry()) {
+      boolean mayComeAlone = !state.hasJustRetried;
+      state.hasJustRetried = false;
+      if (!retry(mayComeAlone)) {
         takeNew();
-        state.hasJustRetried = false;
-        if (events.isEmpty() && !retry()) {
+        if (events.isEmpty() && !retry(true)) {
           takeNew(); // parking or skipping an event may have freed its stream
         }
       }
@@ -74,29 +88,46 @@ final class GroupBatch {
     }
   }
 
-  /** Takes one pending event that is due; returns whether there was one. */
-  private boolean retry() throws IOException {
+  /** Takes pending events that are due; returns whether it took one that comes alone. */
+  private boolean retry(boolean mayComeAlone) throws IOException {
     long now = lease.sinceMillis();
     for (PendingEvent due;
-        !isCutShort() && (due = state.nextDue()) != null && due.lease().dueMillis() <= now; ) {
+        events.size() < count
+            && !isCutShort()
+            && (due = state.nextDue()) != null
+            && due.lease().dueMillis() <= now; ) {
+      boolean isAlone = comesAlone(due);
+      if (isAlone && !(mayComeAlone && events.isEmpty())) {
+        break;
+      }
       Event event = reads.event(due.position(), due.stream());
-      state.releaseAfter(due, now);
+      state.releaseAfter(due, now, bytesMax);
       if (event == null) {
         state.remove(due.position());
         state.skipped++;
-      } else if (!state.parkIfExhausted(due, limit)) {
-        deliveries = due.deliveries() + 1;
-        state.put(due.with(deliveries, lease));
+      } else if (!state.parkIfExhausted(due, bytesMax)) {
+        state.put(due.with(due.deliveries() + 1, lease));
         state.hasJustRetried = true;
         events.add(event);
-        return true;
+        deliveries.add(due.deliveries() + 1);
+        if (isAlone) {
+          return true;
+        }
+        retried.add(state.queueOf(due));
       }
     }
     return false;
   }
 
+  /** A last delivery always comes alone, or another event's crash would park this one. */
+  private boolean comesAlone(PendingEvent due) {
+    return due.lease().isHeld()
+        || due.deliveries() > 1
+        || due.deliveries() + 1 == state.settings.maxDeliveries();
+  }
+
   private boolean wantsMore() {
-    return events.size() < count && state.canDeliver(limit) && !isCutShort();
+    return events.size() < count && state.canDeliver(bytesMax) && !isCutShort();
   }
 
   private void takeNew() throws IOException {
@@ -104,9 +135,15 @@ final class GroupBatch {
     if (stream != null) {
       long next = reads.nextVersion(stream);
       if (next > state.cursor) {
-        state.extendBacklog(stream, state.cursor, next);
+        state.addBacklog(stream, state.cursor, next);
       }
       state.cursor = next;
+    }
+    for (StreamQueue queue : retried) {
+      if (queue.pendingCount() == 1 && wantsMore()) {
+        streams.add(queue.stream);
+        takeBacklog(queue);
+      }
     }
     // Backlogs come first. So a new queue is only added while all others have pending events, which
     // bounds their number.
@@ -119,25 +156,28 @@ final class GroupBatch {
   }
 
   private void takeBacklog(StreamQueue queue) throws IOException {
-    skipTo(queue, reads.firstVersion(queue.stream));
-    while (queue.from < queue.to && wantsMore()) {
-      int most = (int) Math.min(queue.to - queue.from, count - events.size());
-      long[] positions = reads.positions(queue.stream, queue.from, most);
+    VersionRanges backlog = queue.backlog;
+    if (!backlog.isEmpty()) {
+      skipTo(queue, reads.firstVersion(queue.stream));
+    }
+    while (!backlog.isEmpty() && wantsMore()) {
+      int most = (int) Math.min(backlog.firstEnd() - backlog.first(), count - events.size());
+      long[] positions = reads.positions(queue.stream, backlog.first(), most);
       if (positions.length == 0) {
-        skipTo(queue, queue.to); // a repair has given these events up
+        skipTo(queue, backlog.firstEnd()); // a repair has given these events up
       }
       for (int i = 0; i < positions.length && wantsMore(); i++) {
         take(reads.event(positions[i], queue.stream));
-        state.setBacklog(queue.stream, queue.from + 1, queue.to);
+        state.dropBacklog(queue.stream, backlog.first() + 1);
       }
     }
   }
 
   private void skipTo(StreamQueue queue, long version) {
-    long from = Math.min(version, queue.to);
-    if (from > queue.from) {
-      state.skipped += from - queue.from;
-      state.setBacklog(queue.stream, from, queue.to);
+    if (version > queue.backlog.first()) {
+      long before = queue.backlog.size();
+      state.dropBacklog(queue.stream, version);
+      state.skipped += before - queue.backlog.size();
     }
   }
 
@@ -145,7 +185,7 @@ final class GroupBatch {
     for (EventRecord record; wantsMore() && (record = reads.atOrAfter(state.cursor)) != null; ) {
       String stream = state.streamOf(record);
       if (stream != null && state.isBusy(stream) && !streams.contains(stream)) {
-        state.extendBacklog(stream, record.version(), record.version() + 1);
+        state.addBacklog(stream, record.version(), record.version() + 1);
       } else if (stream != null) {
         take(reads.event(record, stream));
       }
@@ -160,6 +200,7 @@ final class GroupBatch {
       state.put(new PendingEvent(event.position(), event.stream(), event.version(), 1, lease));
       streams.add(event.stream());
       events.add(event);
+      deliveries.add(1L);
     }
   }
 }

@@ -32,6 +32,15 @@ final class GroupRecord {
   private ByteBuffer out = ByteBuffer.allocate(256);
   private @Nullable Lease lease;
 
+  /** Thrown for a record that has the right checksum, but makes no sense. */
+  static final class InvalidException extends IOException {
+    private static final long serialVersionUID = 1;
+
+    InvalidException(RuntimeException cause) {
+      super("a record of a consumer group is invalid", cause);
+    }
+  }
+
   boolean isEmpty() {
     return out.position() == 0;
   }
@@ -58,8 +67,9 @@ final class GroupRecord {
     put(REMOVED).put(position);
   }
 
-  void backlog(String stream, long from, long to) {
-    put(BACKLOG).put(stream).put(from).put(to);
+  void backlog(String stream, VersionRanges versions) {
+    put(BACKLOG).put(stream).put(versions.ranges().size());
+    versions.ranges().forEach((from, to) -> put(from).put(to));
   }
 
   /** Ends the record with the group's counters, and returns it. */
@@ -108,7 +118,7 @@ final class GroupRecord {
       records.stream().skip(1).forEach(change -> apply(ByteBuffer.wrap(change), state));
       return state;
     } catch (BufferUnderflowException | IndexOutOfBoundsException | IllegalArgumentException e) {
-      throw new IOException("a record of a consumer group is invalid", e);
+      throw new InvalidException(e);
     }
   }
 
@@ -126,11 +136,19 @@ final class GroupRecord {
         case PENDING -> state.put(readEvent(in, lease));
         case PARKED -> state.park(readEvent(in, lease));
         case REMOVED -> state.remove(number(in));
-        case BACKLOG -> state.setBacklog(text(in), number(in), number(in));
+        case BACKLOG -> readBacklog(in, state);
         default -> throw new IllegalArgumentException("operation " + code);
       }
     }
     state.markSaved();
+  }
+
+  private static void readBacklog(ByteBuffer in, GroupState state) {
+    String stream = text(in);
+    state.dropBacklog(stream, Long.MAX_VALUE);
+    for (long ranges = number(in); ranges > 0; ranges--) {
+      state.addBacklog(stream, number(in), number(in));
+    }
   }
 
   private static PendingEvent readEvent(ByteBuffer in, Lease lease) {

@@ -1,5 +1,6 @@
 package io.hydrion.module.event.group;
 
+import io.hydrion.module.event.group.PendingEvent.Lease;
 import io.hydrion.module.event.segment.EventRecord;
 import io.hydrion.module.event.store.GroupReads;
 import java.io.IOException;
@@ -7,6 +8,7 @@ import java.util.ArrayDeque;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
@@ -15,6 +17,9 @@ import java.util.SequencedSet;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** What a consumer group has yet to finish. It records its changes for the log. Not thread-safe. */
@@ -22,14 +27,22 @@ final class GroupState {
   /*
    * The group passes over its events once, with a cursor. Each event before the cursor is finished,
    * pending, parked, or in a backlog. An event joins the backlog of its event stream when that
-   * stream has pending events. A backlog is only a range of versions, so the cursor can pass any
-   * number of events of a stuck stream.
+   * stream has pending events, when an earlier event of the stream fails, or when it is replayed. A
+   * backlog is only ranges of versions, so the cursor can pass any number of events of a stuck
+   * stream. There is one range, unless events in between are finished or parked. Such gaps count
+   * towards the limit of parked events, so that they never stop deliveries by their number.
    *
    * The events that a consumer holds are always the first in their stream's queue, and share a
    * lease. So the first event says when the stream may go to another consumer.
    */
 
-  /** The estimated memory of a pending event, a parked event or a queue, with a short name. */
+  /** The most pending events of a group, and the most parked ones. */
+  static final int EVENTS_MAX = 10_000;
+
+  /** How many pending events, and how many parked ones, a group may have even without memory. */
+  static final int EVENTS_MIN = 10;
+
+  /** The estimated memory of a pending or parked event, a queue or a gap, with a short name. */
   private static final int UNIT_BYTES = 320;
 
   /** An event counts once more for each time that its stream's name has this many characters. */
@@ -43,17 +56,23 @@ final class GroupState {
     final String stream;
     private final ArrayDeque<Long> positions = new ArrayDeque<>(2);
 
-    /** The backlog's first version, and the version after its last. */
-    long from;
+    final VersionRanges backlog = new VersionRanges();
 
-    long to;
+    /** The last version whose position was looked up, and that position. */
+    private long knownVersion = -1;
+
+    private long knownPosition;
 
     private StreamQueue(String stream) {
       this.stream = stream;
     }
+
+    int pendingCount() {
+      return positions.size();
+    }
   }
 
-  final GroupSettings settings;
+  GroupSettings settings;
 
   /** The next position to look at; for a group over one event stream, the next version. */
   long cursor;
@@ -61,7 +80,7 @@ final class GroupState {
   long acknowledged;
   long skipped;
 
-  /** Whether the last reply was a redelivery. Not saved. */
+  /** Whether the last reply had a redelivery. Not saved. */
   boolean hasJustRetried;
 
   /** Whether the last operation left the group at its limit of pending events. Not saved. */
@@ -86,6 +105,7 @@ final class GroupState {
   private int pendingUnits;
   private int parkedUnits;
   private int queueUnits;
+  private int gaps;
 
   private GroupRecord changes = new GroupRecord();
   private Set<StreamQueue> changedBacklogs = new LinkedHashSet<>();
@@ -149,16 +169,25 @@ final class GroupState {
     return queues.containsKey(stream);
   }
 
-  boolean canDeliver(int limit) {
-    return pendingUnits < limit;
+  /** Returns the queue of a pending event. */
+  StreamQueue queueOf(PendingEvent event) {
+    return Objects.requireNonNull(queues.get(event.stream()));
   }
 
-  boolean canPark(int limit) {
-    return parkedUnits < limit;
+  boolean canDeliver(long bytesMax) {
+    return hasRoom(pendingUnits, bytesMax);
+  }
+
+  boolean canPark(long bytesMax) {
+    return hasRoom(parkedUnits + gaps, bytesMax);
+  }
+
+  private boolean hasRoom(int units, long bytesMax) {
+    return units < EVENTS_MIN || (units < EVENTS_MAX && bytes() < bytesMax);
   }
 
   long bytes() {
-    return (long) UNIT_BYTES * (pendingUnits + parkedUnits + queueUnits);
+    return (long) UNIT_BYTES * (pendingUnits + parkedUnits + queueUnits + gaps);
   }
 
   // ---- changes
@@ -177,7 +206,7 @@ final class GroupState {
     }
     if (position.equals(queue.positions.peek())) {
       heads.add(event);
-      if (queue.from < queue.to) {
+      if (!queue.backlog.isEmpty()) {
         ready.remove(queue);
       }
     }
@@ -201,30 +230,89 @@ final class GroupState {
     }
     pendingUnits -= units(event.stream());
     StreamQueue queue = queue(event.stream());
-    queue.positions.remove(position);
+    if (queue.positions.getLast() == position) {
+      queue.positions.removeLast();
+    } else {
+      queue.positions.remove(position);
+    }
     if (heads.remove(event) && !queue.positions.isEmpty()) {
       heads.add(pending.get(queue.positions.peek()));
     }
     settle(queue);
   }
 
-  /** Takes the events after one in its queue from their consumer, so that they follow it again. */
-  void releaseAfter(PendingEvent first, long nowMillis) {
-    queue(first.stream()).positions.stream()
-        .dropWhile(position -> position != first.position())
-        .skip(1)
-        .map(position -> Objects.requireNonNull(pending.get(position)))
-        .takeWhile(event -> event.lease().isHeld())
-        .toList()
-        .forEach(event -> put(event.released(nowMillis)));
+  /**
+   * Returns the events behind a failed one to their stream's backlog. Those for which there is no
+   * room for another gap stay pending, as events that were never delivered.
+   */
+  void releaseAfter(PendingEvent failed, long nowMillis, long bytesMax) {
+    StreamQueue queue = queueOf(failed);
+    List<PendingEvent> later =
+        events(queue).dropWhile(event -> event.position() != failed.position()).skip(1).toList();
+    boolean fits = true;
+    for (PendingEvent event : later.reversed()) {
+      fits &= !queue.backlog.isApart(event.version()) || canPark(bytesMax);
+      if (fits) {
+        moveToBacklog(event);
+      } else {
+        put(event.with(0, event.lease()).released(nowMillis));
+      }
+    }
+  }
+
+  private Stream<PendingEvent> events(StreamQueue queue) {
+    return queue.positions.stream().map(position -> Objects.requireNonNull(pending.get(position)));
+  }
+
+  /** Makes a pending or parked event wait like one that was never delivered. */
+  void moveToBacklog(PendingEvent event) {
+    remove(event.position());
+    addBacklog(event.stream(), event.version(), event.version() + 1);
+  }
+
+  /** Restarts the timeout of the events of a stream that a consumer holds. */
+  void extend(String stream, long nowMillis) {
+    renew(queue(stream), held -> settings.lease(held.consumer(), nowMillis));
+  }
+
+  /** Changes the settings. The new timeout also applies to the events that consumers hold. */
+  void alter(GroupSettings changed) {
+    settings = changed;
+    for (StreamQueue queue : queues.values()) {
+      renew(queue, held -> changed.lease(held.consumer(), held.sinceMillis()));
+    }
+  }
+
+  private void renew(StreamQueue queue, UnaryOperator<Lease> change) {
+    for (PendingEvent event : events(queue).takeWhile(each -> each.lease().isHeld()).toList()) {
+      put(event.with(event.deliveries(), change.apply(event.lease())));
+    }
+  }
+
+  /**
+   * Returns this group as it goes on from a position or version. It has nothing pending, and keeps
+   * only the parked events that it will not come to again.
+   */
+  GroupState movedTo(long from) {
+    GroupState moved = new GroupState(settings);
+    moved.cursor = from;
+    moved.acknowledged = acknowledged;
+    moved.skipped = skipped;
+    parked.values().stream().filter(event -> place(event) < from).forEach(moved::park);
+    return moved;
+  }
+
+  /** The position or version of an event, whichever the cursor counts. */
+  private long place(PendingEvent event) {
+    return settings.stream() == null ? event.position() : event.version();
   }
 
   /** Parks an event whose last permitted delivery has failed, if the limit allows that. */
-  boolean parkIfExhausted(PendingEvent event, int limit) {
+  boolean parkIfExhausted(PendingEvent event, long bytesMax) {
     boolean parks =
         settings.maxDeliveries() > 0
             && event.deliveries() >= settings.maxDeliveries()
-            && canPark(limit);
+            && canPark(bytesMax);
     if (parks) {
       park(event);
     }
@@ -232,19 +320,25 @@ final class GroupState {
   }
 
   /** Adds the versions from {@code from} to before {@code to} to an event stream's backlog. */
-  void extendBacklog(String stream, long from, long to) {
-    StreamQueue queue = queue(stream);
-    setBacklog(stream, queue.from < queue.to ? Math.min(queue.from, from) : from, to);
+  void addBacklog(String stream, long from, long to) {
+    changeBacklog(stream, versions -> versions.add(from, to));
   }
 
-  void setBacklog(String stream, long from, long to) {
+  /** Removes the versions before one from an event stream's backlog. */
+  void dropBacklog(String stream, long before) {
+    changeBacklog(stream, versions -> versions.removeBefore(before));
+  }
+
+  private void changeBacklog(String stream, Consumer<VersionRanges> change) {
     StreamQueue queue = queue(stream);
-    backlog += (to - from) - (queue.to - queue.from);
-    if (from == to) {
+    backlog -= queue.backlog.size();
+    gaps -= queue.backlog.gaps();
+    change.accept(queue.backlog);
+    backlog += queue.backlog.size();
+    gaps += queue.backlog.gaps();
+    if (queue.backlog.isEmpty()) {
       ready.remove(queue);
     }
-    queue.from = from;
-    queue.to = to;
     changedBacklogs.add(queue);
     settle(queue);
   }
@@ -263,7 +357,7 @@ final class GroupState {
   private void settle(StreamQueue queue) {
     if (!queue.positions.isEmpty()) {
       return;
-    } else if (queue.from < queue.to) {
+    } else if (!queue.backlog.isEmpty()) {
       ready.add(queue);
       return;
     }
@@ -300,6 +394,7 @@ final class GroupState {
     long ahead = stream == null ? countAhead(reads, costMax) : reads.nextVersion(stream) - cursor;
     return new GroupStatus(
         settings,
+        position(reads),
         backlog + Math.max(0, ahead),
         pending.size(),
         parked.size(),
@@ -307,12 +402,43 @@ final class GroupState {
         skipped);
   }
 
+  /** The position or version of the oldest event that is pending or still to be delivered. */
+  private long position(GroupReads reads) throws IOException {
+    long oldest = cursor;
+    for (PendingEvent event : pending.values()) {
+      oldest = Math.min(oldest, place(event));
+    }
+    for (StreamQueue queue : queues.values()) {
+      oldest = queue.backlog.isEmpty() ? oldest : Math.min(oldest, backlogPlace(queue, reads));
+    }
+    return oldest;
+  }
+
+  private long backlogPlace(StreamQueue queue, GroupReads reads) throws IOException {
+    long version = queue.backlog.first();
+    if (settings.stream() != null) {
+      return version;
+    } else if (queue.knownVersion != version) {
+      long[] found = reads.positions(queue.stream, version, 1);
+      queue.knownPosition = found.length == 0 ? Long.MAX_VALUE : found[0];
+      queue.knownVersion = version;
+    }
+    return queue.knownPosition;
+  }
+
   private long countAhead(GroupReads reads, long costMax) throws IOException {
     countedTo = Math.max(countedTo, cursor);
-    while (countedTo < reads.end() && reads.cost() < costMax) {
-      EventRecord record = reads.atOrAfter(countedTo);
-      counted += record != null && streamOf(record) != null ? 1 : 0;
-      countedTo = record == null ? reads.end() : record.position() + 1;
+    try {
+      while (countedTo < reads.end() && reads.cost() < costMax) {
+        EventRecord record = reads.atOrAfter(countedTo);
+        counted += record != null && streamOf(record) != null ? 1 : 0;
+        countedTo = record == null ? reads.end() : record.position() + 1;
+      }
+    } catch (IOException e) {
+      // Damage ahead of one group only ends its count, so that all groups can still be listed.
+      if (!reads.reportIfDamage(e)) {
+        throw e;
+      }
     }
     return counted + reads.end() - countedTo;
   }
@@ -335,7 +461,7 @@ final class GroupState {
       }
     }
     for (StreamQueue queue : isBase ? queues.values() : changedBacklogs) {
-      record.backlog(queue.stream, queue.from, queue.to);
+      record.backlog(queue.stream, queue.backlog);
     }
     markSaved();
     return record.finish(this);

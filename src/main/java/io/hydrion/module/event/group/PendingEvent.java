@@ -8,6 +8,7 @@ public record PendingEvent(
   /**
    * The last delivery of an event. Times are in ms since the epoch.
    *
+   * @param sinceMillis when it was delivered, or its consumer last extended its time
    * @param dueMillis when the event may be delivered again
    * @param isHeld whether the consumer may still acknowledge it
    */

@@ -61,6 +61,16 @@ record ConsumerOperation(
                   + " TIMEOUT=timeoutMillis MAXDELIVERIES=maxDeliveries",
               reply -> Map.of()),
           new ConsumerOperation(
+              "AlterGroup",
+              "POST /groups/:group/settings",
+              "EVENT.GROUP ALTER group TIMEOUT=timeoutMillis MAXDELIVERIES=maxDeliveries",
+              reply -> Map.of()),
+          new ConsumerOperation(
+              "MoveGroup",
+              "POST /groups/:group/position",
+              "EVENT.GROUP SETID group from",
+              reply -> Map.of()),
+          new ConsumerOperation(
               "DestroyGroup",
               "DELETE /groups/:group",
               "EVENT.GROUP DESTROY group",
@@ -84,6 +94,11 @@ record ConsumerOperation(
               "Ack",
               "POST /groups/:group/ack",
               "EVENT.ACK group consumer positions",
+              ConsumerOperation::count),
+          new ConsumerOperation(
+              "Extend",
+              "POST /groups/:group/extend",
+              "EVENT.EXTEND group consumer positions",
               ConsumerOperation::count),
           new ConsumerOperation(
               "Nack",

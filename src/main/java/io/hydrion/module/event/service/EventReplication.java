@@ -10,6 +10,7 @@ import io.hydrion.module.event.AppendException.Reason;
 import io.hydrion.module.event.AppendResult;
 import io.hydrion.module.event.segment.DiskHealth;
 import io.hydrion.module.event.segment.EventCopies;
+import io.hydrion.module.event.segment.EventRecord;
 import io.hydrion.module.event.store.EventStore;
 import io.hydrion.module.event.store.ReadMemory;
 import io.hydrion.module.event.store.StoreReplication;
@@ -35,11 +36,16 @@ import org.slf4j.LoggerFactory;
  * position (u64, little-endian) up to which the replica has everything, followed by zero or more
  * raw records, the next ones that the primary has. In a full sync, pieces omit the position and are
  * sent as RDB aux fields named {@value #AUX_FIELD}.
+ *
+ * <p>Events are copied after the keys, so they may be newer. The field {@value #MOMENT_FIELD} comes
+ * first, and has the end of the event log at the instant of the keys' snapshot. A consumer group's
+ * records from there on may acknowledge work that the keys lack, so no receiver takes them.
  */
 public final class EventReplication implements ReplicatedState {
   private static final Logger LOG = LoggerFactory.getLogger(EventReplication.class);
 
   public static final String AUX_FIELD = "hydrion-events";
+  public static final String MOMENT_FIELD = "hydrion-events-moment";
   private static final byte[] COMMAND = Bytes.of("*3\r\n$8\r\nREPLCONF\r\n$6\r\nEVENTS\r\n$");
 
   /** The refusals of a write that depend on earlier writes. */
@@ -59,6 +65,9 @@ public final class EventReplication implements ReplicatedState {
 
   /** Whether the current full sync includes the primary's events. */
   private boolean hasAuxFields;
+
+  /** The position in {@link #MOMENT_FIELD} of the current full sync. */
+  private long receivedMoment = Long.MAX_VALUE;
 
   /** The temporary store for the events received in a full sync, or null if none have arrived. */
   private @Nullable EventStore copy;
@@ -229,11 +238,43 @@ public final class EventReplication implements ReplicatedState {
   }
 
   @Override
-  public void write(AuxFields to) throws IOException {
-    // Send the aux field even if there are no events, so that the replica discards its old events.
-    to.add(AUX_FIELD, Bytes.EMPTY);
-    if (events.exists()) {
-      write(events.store(), 0, to);
+  public Copy newCopy() throws IOException {
+    return new EventCopy(events.exists() ? events.store() : null);
+  }
+
+  /** Keeps the records that consumer groups had at the instant of a snapshot, and copies them. */
+  private final class EventCopy implements Copy {
+    private @Nullable EventStore store;
+    private ReadMemory.@Nullable Held<Long> moment;
+
+    EventCopy(@Nullable EventStore store) {
+      this.store = store;
+    }
+
+    @Override
+    public void atMoment() {
+      store = store == null ? events.ifOpen() : store;
+      moment = store == null ? null : new StoreReplication(store).beginCopy();
+    }
+
+    @Override
+    public void write(AuxFields to) throws IOException {
+      if (store != null && store != events.ifOpen()) {
+        throw new IOException("the events were replaced while the keys were copied");
+      }
+      to.add(MOMENT_FIELD, Bytes.of(Long.toString(moment == null ? 0 : moment.value())));
+      // Send this field even if there are no events, so that the replica discards its old events.
+      to.add(AUX_FIELD, Bytes.EMPTY);
+      if (store != null) {
+        EventReplication.this.write(store, 0, to);
+      }
+    }
+
+    @Override
+    public void close() {
+      if (moment != null) {
+        moment.close();
+      }
     }
   }
 
@@ -279,25 +320,46 @@ public final class EventReplication implements ReplicatedState {
 
   @Override
   public void receive(String name, byte[] a, int off, int len) {
+    if (name.equals(MOMENT_FIELD)) {
+      receivedMoment = moment(a, off, len);
+    }
     if (!name.equals(AUX_FIELD)) {
       return;
     }
     hasAuxFields = true;
-    if (len == 0) {
-      return;
-    }
     try {
+      // A replica gets the later records from the replication stream, in step with the keys.
+      int length = lengthBeforeMoment(a, off, len);
+      if (length == 0) {
+        return;
+      }
       EventStore to = copy;
       if (to == null) {
         to = events.newCopy();
         copy = to;
       }
-      new StoreReplication(to).applyRecords(a, off, len, true);
+      new StoreReplication(to).applyRecords(a, off, length, true);
     } catch (AppendException e) {
       throw new UncheckedIOException(new IOException(e.getMessage(), e));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
+  }
+
+  /** Decodes the value of {@link #MOMENT_FIELD}; 0 if it is invalid. */
+  public static long moment(byte[] a, int off, int len) {
+    return Bytes.isLong(a, off, len) ? Bytes.parseLong(a, off, len) : 0;
+  }
+
+  private int lengthBeforeMoment(byte[] a, int off, int len) throws IOException {
+    EventRecord record = new EventRecord();
+    for (int at = off; at < off + len; at += record.size()) {
+      record.read(a, at, off + len);
+      if (record.position() >= receivedMoment) {
+        return at - off;
+      }
+    }
+    return len;
   }
 
   @Override
@@ -336,6 +398,7 @@ public final class EventReplication implements ReplicatedState {
   @Override
   public void drop() {
     hasAuxFields = false;
+    receivedMoment = Long.MAX_VALUE;
     EventStore made = copy;
     if (made != null) {
       copy = null;

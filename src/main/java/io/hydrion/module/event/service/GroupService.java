@@ -1,5 +1,6 @@
 package io.hydrion.module.event.service;
 
+import static io.hydrion.execution.metrics.MetricFamily.counter;
 import static io.hydrion.execution.metrics.MetricFamily.gauge;
 
 import io.hydrion.execution.metrics.HealthWarning;
@@ -9,6 +10,7 @@ import io.hydrion.module.ModuleContext;
 import io.hydrion.module.event.AppendException;
 import io.hydrion.module.event.group.EventGroups;
 import io.hydrion.module.event.group.GroupStatus;
+import io.hydrion.module.event.segment.DiskHealth;
 import io.hydrion.module.event.store.EventStore;
 import io.hydrion.module.event.store.GroupLog;
 import io.hydrion.util.Bytes;
@@ -42,6 +44,14 @@ public final class GroupService {
       gauge("event_group_parked", "Parked events, with the label group");
   private static final MetricFamily PARKED_SUM =
       gauge("event_groups_parked", "Parked events of all consumer groups");
+
+  private static final MetricFamily SKIPPED =
+      counter(
+          "event_group_skipped",
+          "Events that were gone before their delivery, with the label group");
+  private static final MetricFamily SKIPPED_SUM =
+      counter(
+          "event_groups_skipped", "Events that all consumer groups have skipped since the start");
 
   private record Opened(EventStore store, EventGroups groups) {}
 
@@ -100,17 +110,29 @@ public final class GroupService {
     return current == null ? 0 : current.groups.bytes();
   }
 
-  /** Returns a warning while the groups are throttled for lack of memory; else null. */
-  public @Nullable HealthWarning check() {
+  /** Returns a warning while a group is throttled for lack of memory; else null. */
+  public @Nullable HealthWarning checkMemory() {
     Opened current = opened;
     return current == null || !current.groups.isThrottled()
         ? null
         : HealthWarning.warning(
             "event-groups-memory",
-            "Pending and parked events take all the memory for consumer groups, so each group"
+            "The pending and parked events of a consumer group take all of its memory, so it"
                 + " delivers only a few events at a time.",
             "EVENT.GROUP LIST shows which groups have them. Acknowledge or discard those events,"
                 + " destroy unused groups, or raise maxmemory.");
+  }
+
+  /** Returns a warning while a group cannot be loaded; else null. */
+  public @Nullable HealthWarning checkDamage() {
+    Opened current = opened;
+    return current == null || !current.groups.isDamaged()
+        ? null
+        : HealthWarning.critical(
+            "event-groups-damaged",
+            "A consumer group has a damaged record. Its workers get errors, and EVENT.GROUP LIST"
+                + " leaves it out.",
+            DiskHealth.REMEDY);
   }
 
   /** Updates the metrics in the background, so that INFO never waits for the disk. */
@@ -137,13 +159,20 @@ public final class GroupService {
     report(out, LAG, LAG_SUM, GroupStatus::lag);
     report(out, PENDING, PENDING_SUM, GroupStatus::pending);
     report(out, PARKED, PARKED_SUM, GroupStatus::parked);
+    // This is not the sum of the groups' figures, which would fall when a group is destroyed.
+    Opened current = opened;
+    out.put(SKIPPED_SUM, current == null ? 0 : current.groups.skipped());
+    reportEach(out, SKIPPED, GroupStatus::skipped);
   }
 
   private void report(
       MetricSink out, MetricFamily each, MetricFamily sum, ToLongFunction<GroupStatus> figure) {
-    List<GroupStatus> groups = measured;
-    out.put(sum, groups.stream().mapToLong(figure).sum());
-    for (GroupStatus group : groups) {
+    out.put(sum, measured.stream().mapToLong(figure).sum());
+    reportEach(out, each, figure);
+  }
+
+  private void reportEach(MetricSink out, MetricFamily each, ToLongFunction<GroupStatus> figure) {
+    for (GroupStatus group : measured) {
       String name = group.settings().name();
       if (out.mayName(0, Bytes.utf8(name))) {
         out.sample(each, figure.applyAsLong(group), "group", name);

@@ -4,6 +4,8 @@ import io.hydrion.module.event.index.EventIndex;
 import io.hydrion.module.event.segment.Digest;
 import io.hydrion.module.event.segment.EventRecord;
 import java.io.IOException;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongSupplier;
 import java.util.function.ObjLongConsumer;
@@ -18,6 +20,12 @@ final class GroupIndex {
 
   /** The number of backups and full syncs that are reading the event log. */
   final AtomicInteger copies = new AtomicInteger();
+
+  /**
+   * The positions of damaged records that are known to be those of groups, so that no event is lost
+   * there. Loading a group adds at most two.
+   */
+  final Set<Long> damaged = ConcurrentHashMap.newKeySet();
 
   private final EventIndex index;
   private final LongSupplier logEnd;

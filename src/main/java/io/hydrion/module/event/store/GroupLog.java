@@ -5,6 +5,7 @@ import io.hydrion.module.event.segment.Digest;
 import io.hydrion.module.event.segment.EventRecord.Kind;
 import io.hydrion.module.event.segment.OpenFiles;
 import io.hydrion.module.event.segment.RecordCursor;
+import io.hydrion.persistence.log.LogDamageException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -74,7 +75,8 @@ public final class GroupLog {
 
   /**
    * Reads the data of the base record and of the later changes, in order. If a repair has given up
-   * one of the changes, returns only the base record.
+   * one of the changes, returns only the base record. After a failure, a new base record can still
+   * be written.
    */
   public List<byte[]> load() throws IOException {
     List<byte[]> records;
@@ -85,7 +87,7 @@ public final class GroupLog {
     } while (records.isEmpty() && end != store.groups.end(digest));
     hasGap = records.isEmpty();
     if (hasGap) {
-      records = OpenFiles.read(() -> readBack(store.groups.base(digest) + 1));
+      records = readBase();
     }
     for (int i = 0; i < records.size(); i++) {
       count(records.get(i), i == 0);
@@ -93,12 +95,17 @@ public final class GroupLog {
     return records;
   }
 
+  /** Reads only the data of the base record; returns none if it is missing. */
+  public List<byte[]> readBase() throws IOException {
+    return OpenFiles.read(() -> readBack(store.groups.base(digest) + 1));
+  }
+
   /** Follows the records before a position back to their base; returns none if one is missing. */
   private List<byte[]> readBack(long from) throws IOException {
     List<byte[]> records = new ArrayList<>();
     try (RecordCursor cursor = new RecordCursor(store.segments, from)) {
       for (long after = from; after > 0; after = cursor.record().version()) {
-        if (!cursor.moveToRecord(after - 1)
+        if (!moveTo(cursor, after - 1)
             || !cursor.record().isOf(name)
             || cursor.record().version() >= after) {
           return List.of();
@@ -107,6 +114,16 @@ public final class GroupLog {
       }
     }
     return records.reversed();
+  }
+
+  private boolean moveTo(RecordCursor cursor, long position) throws IOException {
+    try {
+      return cursor.moveToRecord(position);
+    } catch (LogDamageException e) {
+      store.groups.damaged.add(position);
+      store.segments.health().readFailed(e);
+      throw e;
+    }
   }
 
   private void count(byte[] data, boolean isBase) {

@@ -2,6 +2,7 @@ package io.hydrion.module.event.store;
 
 import io.hydrion.module.event.Event;
 import io.hydrion.module.event.segment.Digest;
+import io.hydrion.module.event.segment.DiskHealth;
 import io.hydrion.module.event.segment.EventRecord;
 import io.hydrion.module.event.segment.EventRecord.Kind;
 import io.hydrion.module.event.segment.OpenFiles;
@@ -77,6 +78,12 @@ public final class GroupReads {
     return cursor().end();
   }
 
+  /** Returns whether a read has failed because of damage, and if so marks the store as damaged. */
+  public boolean reportIfDamage(IOException failure) {
+    store.segments.health().readFailed(failure);
+    return DiskHealth.isDamage(failure);
+  }
+
   /** The work done so far; see {@link #COST_MAX}. */
   public long cost() {
     return cost;
@@ -86,6 +93,9 @@ public final class GroupReads {
    * Returns the first record at or after a position, valid until the next read; null at the end.
    */
   public @Nullable EventRecord atOrAfter(long position) throws IOException {
+    if (store.groups.damaged.contains(position)) {
+      return atOrAfter(position + 1);
+    }
     RecordCursor from = cursor();
     boolean isFound =
         OpenFiles.read(

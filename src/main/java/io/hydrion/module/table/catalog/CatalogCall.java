@@ -5,6 +5,7 @@ import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.sql.text.SqlLexer;
 import io.hydrion.module.table.sql.text.SqlStatements;
 import io.hydrion.module.table.sql.text.TableName;
+import io.hydrion.protocol.GivenOptions;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.Iterator;
@@ -86,11 +87,16 @@ public record CatalogCall(
     List<Integer> types = new ArrayList<>();
     List<@Nullable String> values = new ArrayList<>();
     Map<String, String> settings = new TreeMap<>();
+    GivenOptions given = new GivenOptions();
     boolean describes = false;
     long timeoutMillis = Long.MAX_VALUE;
     try {
       while (words.hasNext()) {
-        switch (Bytes.lower(words.next())) {
+        String option = Bytes.lower(words.next());
+        if (option.equals("timeout") || option.equals("describe")) {
+          given.add(option);
+        }
+        switch (option) {
           case "type" -> types.add(Integer.valueOf(words.next()));
           case "value" -> values.add(words.next());
           case "timeout" -> timeoutMillis = Math.max(1, Long.parseLong(words.next()));

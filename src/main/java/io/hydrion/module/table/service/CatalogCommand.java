@@ -50,8 +50,8 @@ final class CatalogCommand {
             "0.1.0",
             CommandFlags.READONLY | CommandFlags.NOSCRIPT | CommandFlags.NO_MULTI)
         .syntax(
-            "statement [TYPE oid:integer] [VALUE value | NULL] [DESCRIBE] [<SET name value>]"
-                + " [TIMEOUT milliseconds]")
+            "statement [TYPE oid:integer [TYPE oid:integer ...]] [<VALUE value | NULL> [...]]"
+                + " [DESCRIBE] [SET name value [SET name value ...]] [TIMEOUT milliseconds]")
         .complexity("O(N) for most statements, N = columns of all tables")
         .syscmd()
         .summary("An internal command that queries the system catalogs of the PostgreSQL port.")

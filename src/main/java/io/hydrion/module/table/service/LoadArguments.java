@@ -6,6 +6,7 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.format.LoadOptions;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.GivenOptions;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -33,25 +34,34 @@ record LoadArguments(int data, boolean replaces, boolean mustExist, LoadOptions 
     List<String> nulls = new ArrayList<>();
     String dateFormat = null;
     Map<String, Type> types = new LinkedHashMap<>();
+    GivenOptions given = new GivenOptions();
     for (int at = 2; at < request.argc(); ) {
       int word = at++;
       if (request.is(word, "append") || request.is(word, "replace")) {
+        given.add("append/replace");
         replaces = request.is(word, "replace");
       } else if (request.is(word, "xx")) {
+        given.add("xx");
         mustExist = true;
       } else if (request.is(word, "format")) {
+        given.add("format");
         format = format(request, at++);
       } else if (request.is(word, "delimiter")) {
+        given.add("delimiter");
         delimiter = value(request, at++);
       } else if (request.is(word, "quote")) {
+        given.add("quote");
         quote = value(request, at++);
       } else if (request.is(word, "header") || request.is(word, "noheader")) {
+        given.add("header/noheader");
         hasHeader = request.is(word, "header");
       } else if (request.is(word, "skip")) {
+        given.add("skip");
         skippedLines = TableArguments.number(request, at++, 0, Integer.MAX_VALUE);
       } else if (request.is(word, "null") && nulls.size() <= LoadOptions.NULLS_MAX) {
         nulls.add(value(request, at++));
       } else if (request.is(word, "dateformat")) {
+        given.add("dateformat");
         dateFormat = value(request, at++);
       } else if (request.is(word, "type") && types.size() < Schema.COLUMNS_MAX) {
         types.put(value(request, at), Type.parse(value(request, at + 1)));

@@ -74,7 +74,8 @@ public final class TableCommands {
 
   private static final String LOAD_OPTIONS =
       " [XX] [DELIMITER delimiter] [QUOTE quote] [HEADER | NOHEADER] [SKIP lines:integer] [NULL"
-          + " text] [DATEFORMAT dateformat] [<TYPE column type>]";
+          + " text [NULL text ...]] [DATEFORMAT dateformat] [TYPE column type [TYPE column type"
+          + " ...]]";
 
   /** The default number of rows that TABLE.CURSOR READ returns. */
   private static final long CURSOR_ROWS = 1000;

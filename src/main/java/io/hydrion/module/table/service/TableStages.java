@@ -15,6 +15,7 @@ import io.hydrion.module.table.plan.SortKey;
 import io.hydrion.module.table.sql.Sql;
 import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.Placeholders;
+import io.hydrion.protocol.GivenOptions;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
@@ -92,6 +93,7 @@ final class TableStages {
   private final Request request;
   private @Nullable Statement first;
   private final List<Stage> stages = new ArrayList<>();
+  private final GivenOptions given = new GivenOptions();
   private int at;
   private TableReplies.@Nullable Format format;
   private String columnFormats = "";
@@ -260,7 +262,7 @@ final class TableStages {
       stages.add((input, tables) -> new Plan.Limit(input, offset, count));
     } else if (accept("distinct")) {
       stages.add((input, tables) -> new Plan.Distinct(input));
-    } else if (accept("format")) {
+    } else if (option("format")) {
       if (accept("arrow")) {
         format = TableReplies.Format.ARROW;
       } else if (accept("csv")) {
@@ -274,15 +276,15 @@ final class TableStages {
         expect("rows");
         format = TableReplies.Format.ROWS;
       }
-    } else if (accept("withcursor")) {
+    } else if (option("withcursor")) {
       expect("count");
       cursorRows = number(1, Integer.MAX_VALUE);
-    } else if (accept("device")) {
+    } else if (option("device")) {
       device = accept("gpu") ? Choice.GPU : accept("cpu") ? Choice.CPU : Choice.AUTO;
       if (device == Choice.AUTO) {
         expect("auto");
       }
-    } else if (accept("timeout")) {
+    } else if (option("timeout")) {
       timeoutMillis = number(1, Long.MAX_VALUE);
     } else {
       throw TableException.invalid("syntax error: '%s' is not a stage", request.text(at, 64));
@@ -420,6 +422,15 @@ final class TableStages {
   private boolean accept(String word) {
     boolean is = at < request.argc() && request.is(at, Bytes.lower(word));
     at += is ? 1 : 0;
+    return is;
+  }
+
+  /** Accepts a word that, unlike a stage, may come only once. */
+  private boolean option(String word) {
+    boolean is = accept(word);
+    if (is) {
+      given.add(word);
+    }
     return is;
   }
 

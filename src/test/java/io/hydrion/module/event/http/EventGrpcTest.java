@@ -251,6 +251,7 @@ class EventGrpcTest {
     assertThat(onGroup("ReadGroup", "consumer", "w", "block_millis", 0L))
         .contains("stream_id: \"c\"", "data: \"1\"", "deliveries: 1");
     assertThat(onGroup("ListPending")).contains("consumer: \"w\"");
+    assertThat(onGroup("Extend", "consumer", "w", "positions", List.of(2L))).contains("count: 1");
     assertThat(onGroup("Ack", "consumer", "w", "positions", List.of(2L))).contains("count: 1");
     onGroup("Nack", "consumer", "w", "position", 0L, "park", true);
     onGroup("Nack", "consumer", "w", "position", 1L, "park", true);
@@ -259,6 +260,11 @@ class EventGrpcTest {
     assertThat(onGroup("ListParked", "from", 1L)).contains("\"b\"").doesNotContain("\"a\"");
     assertThat(onGroup("DiscardParked", "positions", List.of(0L))).contains("count: 1");
     assertThat(onGroup("ReplayParked", "all", true)).contains("count: 1");
+    onGroup("AlterGroup", "max_deliveries", 0L);
+    onGroup("MoveGroup", "from", "2");
+    assertThat(onGroup("GetGroup"))
+        .contains("timeout_millis: 600000", "position: 2")
+        .doesNotContain("max_deliveries");
     assertThat(onGroup("DestroyGroup")).contains("count: 1");
   }
 

@@ -220,8 +220,12 @@ class EventHttpTest {
     }
     assertThat(http.post("/groups/g/replay", "{\"all\":true}")).isEqualTo("200 {\"count\":1}");
     http.post("/groups/g/read", worker + "}");
-    assertThat(http.post("/groups/g/ack", worker + ",\"positions\":[0]}"))
-        .isEqualTo("200 {\"count\":1}");
+    for (String path : List.of("/groups/g/extend", "/groups/g/ack")) {
+      assertThat(http.post(path, worker + ",\"positions\":[0]}")).isEqualTo("200 {\"count\":1}");
+    }
+    assertThat(http.post("/groups/g/settings", "{\"timeoutMillis\":7}")).isEqualTo("200 {}");
+    assertThat(http.post("/groups/g/position", "{\"from\":0}")).isEqualTo("200 {}");
+    assertThat(http.get("/groups/g")).contains("\"timeoutMillis\":7", "\"position\":0");
     assertThat(http.get("/streams")).endsWith("[\"a\"]}");
 
     http.server.client().call("ACL", "SETUSER", "default", "resetkeys", "~g", "~b*");

@@ -91,6 +91,12 @@ class GroupCommandsTest {
     assertThat(wokenBy("EVENT.NACK g w 2 DELAY 600000", "EVENT.NACK g w 2")).endsWith(" 2]]");
     assertThat(wokenBy("EVENT.NACK g w 2 DELAY 30")).endsWith(" 3]]");
     assertThat(wokenBy("EVENT.NACK g w 2 PARK", "EVENT.GROUP REPLAY g 2")).endsWith(" 1]]");
+    assertThat(run("EVENT.EXTEND g w 1 2")).isEqualTo("1");
+    assertThat(wokenBy("EVENT.GROUP ALTER g TIMEOUT 1")).endsWith(" 2]]");
+    run("EVENT.GROUP ALTER g MAXDELIVERIES 3 TIMEOUT 600000");
+    assertThat(run("EVENT.GROUP INFO g"))
+        .contains("timeout, 600000, max-deliveries, 3, position, 2");
+    assertThat(wokenBy("EVENT.GROUP SETID g 0")).startsWith("[[1, a, 0");
     assertThat(wokenBy("EVENT.GROUP DESTROY g")).startsWith("NOGROUP");
     run("EVENT.GROUP CREATE g STREAM a FROM 1 TIMEOUT 30");
     run("EVENT.READGROUP g crashed");
@@ -123,7 +129,7 @@ class GroupCommandsTest {
       assertThat(call(worker, "EVENT.GROUP CREATE g" + scope)).startsWith("NOPERM");
       run("EVENT.GROUP CREATE g" + scope);
       for (String command :
-          "READGROUP g w,ACK g w 1,NACK g w 1,NACK g w 1 PARK,GROUP INFO g,GROUP PENDING g,GROUP PARKED g,GROUP REPLAY g,GROUP DISCARD g,GROUP DESTROY g"
+          "READGROUP g w,ACK g w 1,EXTEND g w 1,GROUP ALTER g TIMEOUT 1,GROUP SETID g 0,NACK g w 1,NACK g w 1 PARK,GROUP INFO g,GROUP PENDING g,GROUP PARKED g,GROUP REPLAY g,GROUP DISCARD g,GROUP DESTROY g"
               .split(",")) {
         assertThat(call(worker, "EVENT." + command)).as(command).startsWith("NOPERM");
       }
@@ -155,6 +161,16 @@ class GroupCommandsTest {
   }
 
   @Test
+  void skippedEvents_stayCountedWhenTheirGroupIsDestroyed() throws IOException {
+    run("EVENT.GROUP CREATE g");
+    run("EVENT.APPEND a x EVENT y EVENT z");
+    run("EVENT.RETAIN a MAXCOUNT 1");
+    run("EVENT.READGROUP g w");
+    run("EVENT.GROUP DESTROY g");
+    assertThat(run("INFO stats")).contains("event_groups_skipped:2\r");
+  }
+
+  @Test
   void wrongArguments_areRefused() throws IOException {
     for (String options :
         List.of(
@@ -172,6 +188,15 @@ class GroupCommandsTest {
     assertThat(run("EVENT.GROUP DESTROY g")).isEqualTo("0");
     run("EVENT.GROUP CREATE g");
     assertThat(run("EVENT.GROUP CREATE g")).startsWith("BUSYGROUP");
+    for (String change :
+        List.of(
+            "ALTER g PREFIX a",
+            "ALTER g MAXDELIVERIES 1",
+            "ALTER g TIMEOUT -1",
+            "SETID g -1",
+            "SETID g 99")) {
+      assertThat(run("EVENT.GROUP " + change)).as(change).startsWith("ERR");
+    }
     assertThat(run("EVENT.READGROUP g " + "w".repeat(129))).contains("1 to 128 bytes");
     assertThat(run("EVENT.NACK g w 1 PARK DELAY 1")).isEqualTo("ERR syntax error");
   }

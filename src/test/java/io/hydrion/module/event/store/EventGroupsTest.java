@@ -79,8 +79,24 @@ class EventGroupsTest {
     test.store.append(stream, Collections.nCopies(count, TestStore.event("", "data")), -1).join();
   }
 
+  private void create(String name, String prefix) throws IOException {
+    groups.create(INTERNAL, new GroupSettings(name, null, prefix, TIMEOUT, 0), 0);
+  }
+
   private Delivery deliver(String consumer, int count) throws IOException {
-    try (ReadMemory.Held<Delivery> held = groups.read(INTERNAL, "g", consumer, count)) {
+    return deliver("g", consumer, count);
+  }
+
+  private int nack(String consumer, Event event, long delayMillis) throws IOException {
+    return groups.release(INTERNAL, "g", consumer, event.position(), delayMillis);
+  }
+
+  private static long[] positions(List<Event> events) {
+    return events.stream().mapToLong(Event::position).toArray();
+  }
+
+  private Delivery deliver(String group, String consumer, int count) throws IOException {
+    try (ReadMemory.Held<Delivery> held = groups.read(INTERNAL, group, consumer, count)) {
       return held.value();
     }
   }
@@ -90,8 +106,7 @@ class EventGroupsTest {
   }
 
   private int ack(String consumer, List<Event> events) throws IOException {
-    return groups.acknowledge(
-        INTERNAL, "g", consumer, events.stream().mapToLong(Event::position).toArray());
+    return groups.acknowledge(INTERNAL, "g", consumer, positions(events));
   }
 
   private static List<String> names(List<Event> events) {
@@ -201,6 +216,254 @@ class EventGroupsTest {
     }
   }
 
+  /**
+   * In each group, the first event of some streams always fails with a long delay, and other events
+   * fail once or kill their worker once. A further group is abandoned with more than all the
+   * memory.
+   */
+  @Test
+  void handlersThatFailDelayAndDie_stopNoHealthyStreamOrGroup() throws Exception {
+    Random random = new Random(TestSeed.get());
+    bytesMax = 300_000;
+    create("abandoned", "");
+    List<String> working = List.of("g", "h");
+    for (String group : working) {
+      create(group, "");
+    }
+    for (int i = 0; i < 12; i++) {
+      append("stuck" + i, 100);
+    }
+    deliver("abandoned", "gone", 1000);
+    assertThat(groups.isThrottled()).isTrue();
+    Map<String, Long> appended = new HashMap<>();
+    Map<String, Long> handled = new HashMap<>();
+    Set<String> failed = new HashSet<>();
+    for (int round = 0; round < TestEffort.times(8); round++) {
+      for (int i = 0; i < 6; i++) {
+        String stream = "ok" + random.nextInt(5);
+        int count = 1 + random.nextInt(10);
+        append(stream, count);
+        working.forEach(group -> appended.merge(group + stream, (long) count, Long::sum));
+      }
+      // Only a death may make a healthy stream wait, and only for one timeout.
+      for (boolean hasDied = true; hasDied; test.clock.advanceMillis(TIMEOUT)) {
+        hasDied = false;
+        for (String group : working) {
+          for (List<Event> batch;
+              !(batch = deliver(group, "c", 1 + random.nextInt(100)).events()).isEmpty(); ) {
+            hasDied |= !work(group, batch, random, handled, failed);
+          }
+        }
+      }
+      assertThat(handled).isEqualTo(appended);
+      for (String group : working) {
+        assertThat(groups.status(INTERNAL, group).pending()).isEqualTo(12);
+      }
+      if (random.nextInt(3) == 0) {
+        cutPower();
+      }
+    }
+  }
+
+  /** Handles a reply, and checks each stream's order. Returns false if the worker dies. */
+  private boolean work(
+      String group, List<Event> batch, Random random, Map<String, Long> handled, Set<String> failed)
+      throws IOException {
+    Set<String> givenBack = new HashSet<>();
+    for (Event event : batch) {
+      String key = group + event.stream();
+      boolean isStuck = event.stream().startsWith("stuck");
+      boolean fails = random.nextInt(10) == 0 && failed.add(key + ":" + event.version());
+      if (givenBack.contains(key)) {
+        continue;
+      }
+      assertThat(event.version()).isEqualTo(handled.getOrDefault(key, 0L));
+      if (fails && random.nextInt(4) == 0) {
+        return false;
+      } else if (fails || isStuck) {
+        givenBack.add(key);
+        long delay = isStuck ? GroupSettings.MILLIS_MAX : 0;
+        assertThat(groups.release(INTERNAL, group, "c", event.position(), delay)).isOne();
+      } else {
+        assertThat(groups.acknowledge(INTERNAL, group, "c", positions(List.of(event)))).isOne();
+        handled.merge(key, 1L, Long::sum);
+      }
+    }
+    return true;
+  }
+
+  @Test
+  void eventsBehindADelayedOne_takeNoMemory_andKeepTheirDeliveries() throws Exception {
+    create(null, "", 0);
+    for (int i = 0; i < 10; i++) {
+      append("s" + i + "-", 1000);
+      nack("c", read("c", 1000).getFirst(), TIMEOUT);
+    }
+    append("healthy", 1);
+    assertThat(drain()).containsExactly("healthy0");
+    assertThat(groups.bytes()).isLessThan(10_000);
+    cutPower();
+    assertThat(List.of(status().pending(), status().lag())).containsExactly(10L, 9990L);
+    test.clock.advanceMillis(TIMEOUT);
+    Delivery again = deliver("c", 12);
+    assertThat(names(again.events()).subList(9, 12)).containsExactly("s9-0", "s0-1", "s0-2");
+    assertThat(again.deliveries().subList(9, 12)).containsExactly(2L, 1L, 1L);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"true", "false"})
+  void eventsFinishedOutOfOrder_areNotDeliveredAgain(boolean hasMemory) throws Exception {
+    create(null, "", 0);
+    append("a", 40);
+    List<Event> batch = read("c", 40);
+    bytesMax = hasMemory ? Long.MAX_VALUE : 0;
+    groups.park(INTERNAL, "g", "c", batch.get(1).position());
+    ack("c", batch.stream().filter(event -> event.version() % 2 == 1).toList());
+    nack("c", batch.get(4), TIMEOUT);
+    nack("c", batch.get(0), 0);
+    assertThat(status().pending()).isEqualTo(hasMemory ? 1 : 10);
+    cutPower();
+    assertThat(drain())
+        .isEqualTo(names(batch.stream().filter(event -> event.version() % 2 == 0).toList()));
+  }
+
+  @Test
+  void replayedEvents_waitInTheBacklog() throws IOException {
+    create(null, "", 0);
+    append("a", 50);
+    for (Event event : read("c", 49)) {
+      groups.park(INTERNAL, "g", "c", event.position());
+    }
+    groups.unpark(INTERNAL, "g", ALL, true);
+    assertThat(groups.bytes()).isLessThan(1000);
+    assertThat(status().position()).isOne();
+    assertThat(drain()).hasSize(50).startsWith("a0").endsWith("a49");
+  }
+
+  /** The rate is counted in calls, each of which is a round trip and waits for the disk. */
+  @Test
+  void onePercentOfTransientFailures_costsLessThanHalfOfTheRate() throws IOException {
+    int events = 3000;
+    create(null, "", 10);
+    for (int i = 0; i < events / 10; i++) {
+      append("s" + i % 100, 10);
+    }
+    int calls = 0;
+    for (Delivery reply; !(reply = deliver("c", 100)).events().isEmpty(); calls += 2) {
+      for (int i = 0; i < reply.events().size(); i++) {
+        Event event = reply.events().get(i);
+        if (event.position() % 100 == 42 && reply.deliveries().get(i) == 1) {
+          calls += nack("c", event, 0);
+        }
+      }
+      ack("c", reply.events());
+    }
+    assertThat(status().acknowledged()).isEqualTo(events);
+    int callsWithoutFailures = 2 * events / 100;
+    assertThat(calls).isBetween(callsWithoutFailures + events / 100, 2 * callsWithoutFailures);
+  }
+
+  @Test
+  void lastDelivery_comesAlone_evenAfterANack() throws IOException {
+    create(null, "", 2);
+    append("a", 2);
+    nack("c", read("c", 2).getFirst(), 0);
+    assertThat(names(read("c", 2))).containsExactly("a0");
+  }
+
+  @Test
+  void limitOnMemory_fallsOnTheGroupThatUsesIt() throws IOException {
+    bytesMax = 300_000;
+    create("abandoned", "");
+    create("g", "");
+    append("a", 1000);
+    assertThat(deliver("abandoned", "gone", 1000).events()).hasSizeBetween(900, 999);
+    append("b", 1000);
+    assertThat(read("dead", 100)).hasSize(100);
+    assertThat(read("c", 100)).hasSize(100);
+    assertThat(deliver("abandoned", "other", 100).events()).isEmpty();
+  }
+
+  @Test
+  void newTimeout_appliesToHeldEvents_andOutlastsARestart() throws Exception {
+    create(null, "", 5);
+    append("a", 1);
+    append("b", 1);
+    nack("dead", read("dead", 2).getLast(), TIMEOUT);
+    groups.alter(INTERNAL, "g", 10, GroupSettings.UNCHANGED);
+    cutPower();
+    assertThat(status().settings()).isEqualTo(new GroupSettings("g", null, "", 10, 5));
+    test.clock.advanceMillis(10);
+    assertThat(drain()).containsExactly("a0");
+  }
+
+  @Test
+  void slowWorker_extendsItsTimeForAStream() throws Exception {
+    create(null, "", 0);
+    append("a", 2);
+    append("b", 1);
+    List<Event> held = read("slow", 3);
+    long[] first = positions(held.subList(0, 1));
+    test.clock.advanceMillis(TIMEOUT - 1);
+    assertThat(groups.extend(INTERNAL, "g", "other", first)).isZero();
+    assertThat(groups.extend(INTERNAL, "g", "slow", first)).isOne();
+    ack("slow", held.subList(0, 1));
+    cutPower();
+    test.clock.advanceMillis(TIMEOUT - 1);
+    assertThat(drain()).containsExactly("b0");
+    test.clock.advanceMillis(1);
+    assertThat(drain()).containsExactly("a1");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"a, 0", ", 1"})
+  void movedGroup_goesOnFromThere(String stream, long first) throws Exception {
+    create(stream, "", 0);
+    append("a", 5);
+    List<Event> held = read("c", 4);
+    groups.park(INTERNAL, "g", "c", held.get(0).position());
+    groups.park(INTERNAL, "g", "c", held.get(3).position());
+    ack("c", held.subList(1, 2));
+    assertThat(status().position()).isEqualTo(first + 2);
+    groups.move(INTERNAL, "g", first + 1);
+    assertThat(ack("c", held)).isZero();
+    cutPower();
+    assertThat(status()).isEqualTo(new GroupStatus(status().settings(), first + 1, 4, 0, 1, 1, 0));
+    assertThat(names(read("c", 2))).containsExactly("a1", "a2");
+    groups.move(INTERNAL, "g", EventGroups.NEW_ONLY);
+    append("a", 1);
+    assertThat(drain()).containsExactly("a5");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"its-consumer, true", "its-name, false"})
+  void damagedRecord_failsOnlyItsOwnGroup(String text, boolean hasName) throws Exception {
+    create("its-name", "");
+    create("g", "");
+    append("a", 1);
+    deliver("its-name", "its-consumer", 1);
+    append("a", 1);
+    test.store.appender.closeSegment();
+    stop();
+    test.store.close();
+    Path file = test.store.segments.list().getFirst().file();
+    byte[] bytes = test.disk.bytes(file);
+    bytes[Bytes.string(bytes).indexOf(text)]++;
+    test.disk.put(file, bytes);
+    start();
+
+    assertThatThrownBy(() -> deliver("its-name", "c", 1)).hasMessageContaining("is damaged");
+    assertThat(groups.isDamaged()).isTrue();
+    assertThat(drain()).containsExactly("a0", "a1");
+    create("new", "");
+    assertThat(deliver("new", "c", 9).events()).hasSize(2);
+    assertThat(groups.list(INTERNAL))
+        .map(each -> each.settings().name())
+        .containsExactly("g", "new");
+    assertThat(groups.destroy(INTERNAL, "its-name")).isEqualTo(hasName);
+    assertThat(groups.isDamaged()).isEqualTo(!hasName);
+  }
+
   @Test
   void eventThatCrashesWorkers_isParkedAlone_andCanBeReplayed() throws Exception {
     create(null, "", 2);
@@ -291,7 +554,7 @@ class EventGroupsTest {
     }
     for (int i = 1; i < 5; i++) {
       Delivery delivery = deliver("c", 1);
-      assertThat(delivery.deliveries()).isEqualTo(i);
+      assertThat(delivery.deliveries()).containsExactly((long) i);
       assertThatThrownBy(
               () -> groups.park(INTERNAL, "g", "c", delivery.events().getFirst().position()))
           .hasMessageContaining("too many");
@@ -320,7 +583,9 @@ class EventGroupsTest {
     groups.unpark(INTERNAL, "g", ALL, true);
     test.clock.advanceMillis(TIMEOUT);
     assertThat(drain()).containsExactly("a6");
-    assertThat(status()).isEqualTo(new GroupStatus(status().settings(), 0, 0, 0, 1, 6));
+    assertThat(status())
+        .isEqualTo(new GroupStatus(status().settings(), status().position(), 0, 0, 0, 1, 6));
+    assertThat(groups.skipped()).isEqualTo(6);
   }
 
   @Test
@@ -400,7 +665,7 @@ class EventGroupsTest {
         .restore(new StoreReplication(test.store).records(0).bytes());
     assertThat(groupsOf(restored).list(INTERNAL)).containsExactly(before);
     cutPower();
-    assertThat(drain()).containsExactly("stuck1", "a499", "stuck2", "stuck3");
+    assertThat(drain()).containsExactly("stuck1", "stuck2", "stuck3", "a499");
   }
 
   @Test
