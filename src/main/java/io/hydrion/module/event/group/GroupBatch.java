@@ -141,7 +141,6 @@ final class GroupBatch {
     }
     for (StreamQueue queue : retried) {
       if (queue.pendingCount() == 1 && wantsMore()) {
-        streams.add(queue.stream);
         takeBacklog(queue);
       }
     }
@@ -160,8 +159,10 @@ final class GroupBatch {
     if (!backlog.isEmpty()) {
       skipTo(queue, reads.firstVersion(queue.stream));
     }
-    while (!backlog.isEmpty() && wantsMore()) {
-      int most = (int) Math.min(backlog.firstEnd() - backlog.first(), count - events.size());
+    int full = Math.min(count, events.size() + queue.window);
+    queue.window = Math.min(2 * queue.window, GroupState.EVENTS_MAX);
+    while (!backlog.isEmpty() && events.size() < full && wantsMore()) {
+      int most = (int) Math.min(backlog.firstEnd() - backlog.first(), full - events.size());
       long[] positions = reads.positions(queue.stream, backlog.first(), most);
       if (positions.length == 0) {
         skipTo(queue, backlog.firstEnd()); // a repair has given these events up
@@ -170,6 +171,11 @@ final class GroupBatch {
         take(reads.event(positions[i], queue.stream));
         state.dropBacklog(queue.stream, backlog.first() + 1);
       }
+    }
+    if (backlog.isEmpty()) {
+      streams.add(queue.stream);
+    } else {
+      streams.remove(queue.stream);
     }
   }
 

@@ -48,6 +48,9 @@ final class GroupState {
   /** An event counts once more for each time that its stream's name has this many characters. */
   private static final int UNIT_CHARS = 64;
 
+  /** The {@link StreamQueue#window} after a failure. */
+  private static final int WINDOW_MIN = 64;
+
   /** How far the cursor may move before that alone is worth a record. */
   private static final int UNSAVED_MAX = 1 << 16;
 
@@ -57,6 +60,12 @@ final class GroupState {
     private final ArrayDeque<Long> positions = new ArrayDeque<>(2);
 
     final VersionRanges backlog = new VersionRanges();
+
+    /**
+     * The most events that the next reply takes from the backlog. It is small after a failure and
+     * doubles with each reply, so that few events are sent only to be given back. Not saved.
+     */
+    int window = EVENTS_MAX;
 
     /** The last version whose position was looked up, and that position. */
     private long knownVersion = -1;
@@ -247,6 +256,7 @@ final class GroupState {
    */
   void releaseAfter(PendingEvent failed, long nowMillis, long bytesMax) {
     StreamQueue queue = queueOf(failed);
+    queue.window = WINDOW_MIN;
     List<PendingEvent> later =
         events(queue).dropWhile(event -> event.position() != failed.position()).skip(1).toList();
     boolean fits = true;

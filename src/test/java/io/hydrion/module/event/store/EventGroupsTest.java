@@ -364,6 +364,18 @@ class EventGroupsTest {
   }
 
   @Test
+  void afterAFailure_aStreamGetsGrowingPartsOfAReply() throws IOException {
+    create(null, "", 0);
+    append("a", 1000);
+    nack("c", read("c", 500).getFirst(), 0);
+    append("b", 1);
+    List<Event> first = read("c", 500);
+    assertThat(names(first)).hasSize(66).startsWith("a0", "a1").endsWith("a64", "b0");
+    ack("c", first);
+    assertThat(names(read("c", 500))).hasSize(128).startsWith("a65");
+  }
+
+  @Test
   void lastDelivery_comesAlone_evenAfterANack() throws IOException {
     create(null, "", 2);
     append("a", 2);
