@@ -120,6 +120,7 @@ class RepeatedOptionsTest {
     assertThat(call("EVENT.GROUP CREATE g PREFIX order- prefix refund-"))
         .startsWith("-ERR PREFIX option can only be specified once");
     assertThat(call("TABLE.LOAD t data APPEND REPLACE")).startsWith("-ERR APPEND/REPLACE option");
+    assertThat(call("TABLE.LOAD t data TYPE a I32 TYPE a TEXT")).contains("two types");
     assertThat(call("EVENT.APPEND s x ID 1 EVENT y ID 2 ID 3")).startsWith("-ERR ID option");
   }
 

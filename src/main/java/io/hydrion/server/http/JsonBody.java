@@ -102,6 +102,9 @@ public final class JsonBody {
       throws IOException {
     ObjectNode object = MAPPER.createObjectNode();
     for (String name; (name = parser.nextFieldName()) != null; ) {
+      if (object.has(name)) {
+        throw repeated(name);
+      }
       JsonToken value = parser.nextToken();
       boolean isPayload = value == JsonToken.VALUE_STRING && name.equals(payloadField);
       int offset = isPayload ? (int) parser.currentTokenLocation().getByteOffset() : -1;
@@ -125,6 +128,11 @@ public final class JsonBody {
       }
     }
     return object;
+  }
+
+  /** The error for a field that a request has twice. Taking either value would ignore the other. */
+  public static HttpException repeated(String name) {
+    return new HttpException(400, "ERR the field " + name + " can only be specified once");
   }
 
   /** Returns the current value as it was sent, so that no number is rounded. */

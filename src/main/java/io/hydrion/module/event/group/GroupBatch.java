@@ -101,6 +101,9 @@ final class GroupBatch {
         break;
       }
       Event event = reads.event(due.position(), due.stream());
+      if (due.lease().isHeld()) {
+        state.timedOut(due);
+      }
       state.releaseAfter(due, now, bytesMax);
       if (event == null) {
         state.remove(due.position());
@@ -159,8 +162,7 @@ final class GroupBatch {
     if (!backlog.isEmpty()) {
       skipTo(queue, reads.firstVersion(queue.stream));
     }
-    int full = Math.min(count, events.size() + queue.window);
-    queue.window = Math.min(2 * queue.window, GroupState.EVENTS_MAX);
+    int full = Math.min(count, events.size() + queue.nextWindow());
     while (!backlog.isEmpty() && events.size() < full && wantsMore()) {
       int most = (int) Math.min(backlog.firstEnd() - backlog.first(), full - events.size());
       long[] positions = reads.positions(queue.stream, backlog.first(), most);

@@ -65,7 +65,13 @@ final class GroupState {
      * The most events that the next reply takes from the backlog. It is small after a failure and
      * doubles with each reply, so that few events are sent only to be given back. Not saved.
      */
-    int window = EVENTS_MAX;
+    private int window = EVENTS_MAX;
+
+    /**
+     * The version after the events whose time has run out. Any of them may have crashed or held up
+     * the worker, so replies take them one at a time. Not saved.
+     */
+    private long timedOutEnd;
 
     /** The last version whose position was looked up, and that position. */
     private long knownVersion = -1;
@@ -78,6 +84,16 @@ final class GroupState {
 
     int pendingCount() {
       return positions.size();
+    }
+
+    /** Returns how many events a new reply may take from the backlog. */
+    int nextWindow() {
+      if (!backlog.isEmpty() && backlog.first() < timedOutEnd) {
+        return 1;
+      }
+      int most = window;
+      window = Math.min(2 * window, EVENTS_MAX);
+      return most;
     }
   }
 
@@ -119,6 +135,7 @@ final class GroupState {
   private GroupRecord changes = new GroupRecord();
   private Set<StreamQueue> changedBacklogs = new LinkedHashSet<>();
   private long savedCursor;
+  private long savedSkipped;
 
   GroupState(GroupSettings settings) {
     this.settings = settings;
@@ -268,6 +285,13 @@ final class GroupState {
         put(event.with(0, event.lease()).released(nowMillis));
       }
     }
+  }
+
+  /** Notes that a consumer has not finished an event, nor those behind it, in time. */
+  void timedOut(PendingEvent first) {
+    StreamQueue queue = queueOf(first);
+    events(queue)
+        .forEach(each -> queue.timedOutEnd = Math.max(queue.timedOutEnd, each.version() + 1));
   }
 
   private Stream<PendingEvent> events(StreamQueue queue) {
@@ -457,7 +481,7 @@ final class GroupState {
 
   /** Whether there are changes that the group could not cheaply repeat after a restart. */
   boolean needsSaving() {
-    return !changes.isEmpty() || cursor - savedCursor >= UNSAVED_MAX;
+    return !changes.isEmpty() || skipped != savedSkipped || cursor - savedCursor >= UNSAVED_MAX;
   }
 
   /** Returns a record of the whole state, or of the changes since the last record. */
@@ -481,5 +505,6 @@ final class GroupState {
     changes = new GroupRecord();
     changedBacklogs = new LinkedHashSet<>();
     savedCursor = cursor;
+    savedSkipped = skipped;
   }
 }

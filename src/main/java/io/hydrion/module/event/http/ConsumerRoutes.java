@@ -65,7 +65,12 @@ public final class ConsumerRoutes implements Routes {
       exchange.json(
           JsonBody.TEXTS,
           body -> {
-            body.forEachEntry((name, value) -> request.put(name, values(name, value)));
+            body.forEachEntry(
+                (name, value) -> {
+                  if (request.put(name, values(name, value)) != null) {
+                    throw JsonBody.repeated(name);
+                  }
+                });
             run.run();
           });
     } else {

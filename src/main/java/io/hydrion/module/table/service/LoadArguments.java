@@ -64,7 +64,9 @@ record LoadArguments(int data, boolean replaces, boolean mustExist, LoadOptions 
         given.add("dateformat");
         dateFormat = value(request, at++);
       } else if (request.is(word, "type") && types.size() < Schema.COLUMNS_MAX) {
-        types.put(value(request, at), Type.parse(value(request, at + 1)));
+        if (types.put(value(request, at), Type.parse(value(request, at + 1))) != null) {
+          throw new CommandError("ERR TYPE gives a column two types");
+        }
         at += 2;
       } else if (data == 0) {
         data = word;

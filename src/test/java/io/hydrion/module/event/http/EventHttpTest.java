@@ -226,6 +226,10 @@ class EventHttpTest {
     assertThat(http.post("/groups/g/settings", "{\"timeoutMillis\":7}")).isEqualTo("200 {}");
     assertThat(http.post("/groups/g/position", "{\"from\":0}")).isEqualTo("200 {}");
     assertThat(http.get("/groups/g")).contains("\"timeoutMillis\":7", "\"position\":0");
+    assertThat(http.post("/groups/g/settings", "{\"timeoutMillis\":8,\"timeoutMillis\":9}"))
+        .startsWith("400 ");
+    assertThat(http.post("/groups/g/settings?timeoutMillis=8", "{\"timeoutMillis\":9}"))
+        .startsWith("400 ");
     assertThat(http.get("/streams")).endsWith("[\"a\"]}");
 
     http.server.client().call("ACL", "SETUSER", "default", "resetkeys", "~g", "~b*");

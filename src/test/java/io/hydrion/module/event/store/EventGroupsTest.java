@@ -496,6 +496,51 @@ class EventGroupsTest {
     assertThat(drain()).containsExactly("a1");
   }
 
+  /** The worker acknowledges whole replies, so the group cannot tell how far it came. */
+  @ParameterizedTest
+  @CsvSource({"0", "1", "50", "99"})
+  void eventThatCrashesWorkers_costsFewCrashes_whereverItIsInItsReply(int version)
+      throws IOException {
+    int maxDeliveries = 3;
+    create(null, "", maxDeliveries);
+    append("a", 100);
+    int crashes = 0;
+    for (List<Event> batch; !(batch = read("c", 100)).isEmpty(); ) {
+      if (names(batch).contains("a" + version)) {
+        crashes++;
+        test.clock.advanceMillis(TIMEOUT);
+      } else {
+        ack("c", batch);
+      }
+    }
+    assertThat(List.of(status().acknowledged(), status().parked())).containsExactly(99L, 1L);
+    assertThat(crashes).isEqualTo(version == 0 ? maxDeliveries : maxDeliveries + 1);
+  }
+
+  @Test
+  void workerThatIsTooSlowForAReply_getsItsEventsOneAtATime_andThenMoreAgain() throws IOException {
+    create(null, "", 0);
+    append("a", 200);
+    read("c", 100);
+    test.clock.advanceMillis(TIMEOUT);
+    for (int i = 0; i < 100; i++) {
+      List<Event> batch = read("c", 100);
+      assertThat(names(batch)).containsExactly("a" + i);
+      ack("c", batch);
+    }
+    assertThat(read("c", 100)).hasSize(64);
+  }
+
+  @Test
+  void skippedEvents_areCountedOnce_alsoIfNothingWasDelivered() throws Exception {
+    create(null, "", 0);
+    append("a", 3);
+    test.store.delete("a", -1).join();
+    assertThat(drain()).isEmpty();
+    cutPower();
+    assertThat(List.of(status().skipped(), status().lag())).containsExactly(3L, 0L);
+  }
+
   @Test
   void eventThatAlwaysFails_doesNotStarveOtherStreams() throws IOException {
     create(null, "", 0);
@@ -677,7 +722,7 @@ class EventGroupsTest {
         .restore(new StoreReplication(test.store).records(0).bytes());
     assertThat(groupsOf(restored).list(INTERNAL)).containsExactly(before);
     cutPower();
-    assertThat(drain()).containsExactly("stuck1", "stuck2", "stuck3", "a499");
+    assertThat(drain()).containsExactly("stuck1", "stuck2", "a499", "stuck3");
   }
 
   @Test
