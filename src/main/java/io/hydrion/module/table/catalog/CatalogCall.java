@@ -5,13 +5,14 @@ import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.sql.text.SqlLexer;
 import io.hydrion.module.table.sql.text.SqlStatements;
 import io.hydrion.module.table.sql.text.TableName;
-import io.hydrion.protocol.GivenOptions;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NoSuchElementException;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -87,14 +88,14 @@ public record CatalogCall(
     List<Integer> types = new ArrayList<>();
     List<@Nullable String> values = new ArrayList<>();
     Map<String, String> settings = new TreeMap<>();
-    GivenOptions given = new GivenOptions();
+    Set<String> given = new HashSet<>();
     boolean describes = false;
     long timeoutMillis = Long.MAX_VALUE;
     try {
       while (words.hasNext()) {
         String option = Bytes.lower(words.next());
-        if (option.equals("timeout") || option.equals("describe")) {
-          given.add(option);
+        if ((option.equals("timeout") || option.equals("describe")) && !given.add(option)) {
+          throw TableException.invalid("%s option can only be specified once", Bytes.upper(option));
         }
         switch (option) {
           case "type" -> types.add(Integer.valueOf(words.next()));
