@@ -7,10 +7,12 @@ import io.hydrion.module.table.sql.text.SqlStatements;
 import io.hydrion.module.table.sql.text.TableName;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NoSuchElementException;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -86,11 +88,16 @@ public record CatalogCall(
     List<Integer> types = new ArrayList<>();
     List<@Nullable String> values = new ArrayList<>();
     Map<String, String> settings = new TreeMap<>();
+    Set<String> given = new HashSet<>();
     boolean describes = false;
     long timeoutMillis = Long.MAX_VALUE;
     try {
       while (words.hasNext()) {
-        switch (Bytes.lower(words.next())) {
+        String option = Bytes.lower(words.next());
+        if ((option.equals("timeout") || option.equals("describe")) && !given.add(option)) {
+          throw TableException.invalid("%s option can only be specified once", Bytes.upper(option));
+        }
+        switch (option) {
           case "type" -> types.add(Integer.valueOf(words.next()));
           case "value" -> values.add(words.next());
           case "timeout" -> timeoutMillis = Math.max(1, Long.parseLong(words.next()));
