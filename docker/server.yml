@@ -11,6 +11,7 @@ services:
       HYDRION_REQUIREPASS_FILE:
       HYDRION_CLUSTER_SECRET:
       HYDRION_CLUSTER_SECRET_FILE:
+      HYDRION_CLUSTER_SECRET_ALTERNATE:
       HYDRION_MAXMEMORY:
       HYDRION_MAXMEMORY_POLICY:
       HYDRION_APPENDONLY:
@@ -19,9 +20,8 @@ services:
       HYDRION_POSTGRES_ALLOW_CLEARTEXT:
       HYDRION_WARM_UP:
       HYDRION_JAVA_OPTS:
-      # Without a cluster-secret, replicas log in with the password.
-      HYDRION_MASTERAUTH: ${HYDRION_REQUIREPASS:-}
-      HYDRION_MASTERAUTH_FILE: ${HYDRION_REQUIREPASS_FILE:-}
+      # A volume that is restored into another project becomes a cluster of its own.
+      HYDRION_CLUSTER_NAME: ${COMPOSE_PROJECT_NAME:-}
     healthcheck:
       test: ["CMD", "/opt/hydrion/healthcheck"]
       interval: 2s

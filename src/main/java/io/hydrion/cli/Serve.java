@@ -85,7 +85,7 @@ final class Serve extends Tool {
   static List<String> optionsOfServe(List<String> args, Map<String, String> environment) {
     List<String> options = new ArrayList<>();
     boolean hasFile = !args.isEmpty() && !args.getFirst().startsWith("--");
-    if (!hasFile && !environment.containsKey("HYDRION_HTTP_PORT")) {
+    if (!hasFile && !environment.getOrDefault("HYDRION_HTTP_PORT", "").matches("[0-9]+")) {
       options.addAll(List.of("--http-port", "8080"));
     }
     for (String arg : args) {

@@ -2,6 +2,7 @@ package io.hydrion.cluster;
 
 import static io.hydrion.config.Directives.CLUSTER_SECRET;
 import static io.hydrion.config.Directives.REQUIREPASS;
+import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
@@ -15,25 +16,37 @@ import io.hydrion.security.acl.User;
 import io.hydrion.security.acl.Users;
 import io.hydrion.security.audit.AuditLog;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.Uninterruptibles;
 import io.hydrion.util.text.Printable;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * The users and settings that all nodes share. The topology has an entry for each one that a
- * command has changed, which overrides the node's own configuration. Methods that change entries
- * wait for the cluster, and return the error to reply, or null. Thread-safe.
+ * command has changed, which overrides the node's own configuration. A {@code requirepass} that has
+ * changed in a node's configuration replaces the shared password, as a command would. Methods that
+ * change entries wait for the cluster, and return the error to reply, or null. Thread-safe.
  */
 public final class SharedState {
   private static final Logger LOG = LoggerFactory.getLogger(SharedState.class);
 
   private static final String USER = "user ";
   private static final String DELETED = "deleted";
+  private static final String DEFAULT_USER = USER + "default";
+
+  /**
+   * The key for the hash of the last password that came from a configuration. During a rolling
+   * restart, it keeps later nodes from undoing a change that a command has made since the first.
+   */
+  private static final String CONFIGURED_PASSWORD = "configured password";
+
+  private static final long RETRY_MILLIS = 200;
 
   /** How many characters a change may have, so that it fits into an entry of the Raft log. */
   private static final int CHANGE_MAX = 100_000;
@@ -60,8 +73,17 @@ public final class SharedState {
   private final Settings settings;
   private final AuditLog audit;
 
-  /** The shared users and settings that this node has applied. Guarded by this. */
-  private Map<String, String> applied = Map.of();
+  /** The shared users and settings that this node has applied. Written under the monitor. */
+  private volatile Map<String, String> applied = Map.of();
+
+  /** The values that the cluster has given to directives, as CONFIG GET shows them. */
+  private final Map<String, String> adoptedSettings = new ConcurrentHashMap<>();
+
+  /**
+   * The hash of this node's newly configured password, until the cluster has it. Written under the
+   * monitor.
+   */
+  private volatile @Nullable String newPassword;
 
   SharedState(Cluster cluster, Users users, Settings settings, AuditLog audit) {
     this.audit = audit;
@@ -81,12 +103,84 @@ public final class SharedState {
   /**
    * Applies the last known users and settings, and from now on each change, also while the data is
    * loading. The server must not accept clients before this returns.
+   *
+   * @param last null if the node keeps nothing of its cluster across restarts
    */
-  public void start() {
+  public void start(@Nullable PasswordRecord last) {
     settings.excludeFromRewrite(this::overrides);
+    settings.setOverridden(this::isOverridden);
+    if (last != null) {
+      checkPassword(last);
+    }
     cluster.quorum().fetchSharedState();
     cluster.quorum().onChange(topology -> adopt());
     adopt();
+  }
+
+  /**
+   * Notices a new password in the configuration. A missing one is no change, so that a node that
+   * starts without its environment does not open the whole cluster.
+   */
+  private synchronized void checkPassword(PasswordRecord last) {
+    String password = settings.get(REQUIREPASS);
+    String hash = PasswordRecord.hash(password);
+    String before = last.load();
+    if (before == null) {
+      last.save(hash);
+    } else if (!before.equals(hash) && !password.isEmpty() && !users.overridesRequirepass()) {
+      newPassword = hash;
+      Thread.startVirtualThread(() -> publishPassword(hash, last));
+    }
+  }
+
+  /** Tries until the cluster has the new password, or the server stops. */
+  private void publishPassword(String hash, PasswordRecord last) {
+    while (!cluster.isClosed()) {
+      if (cluster.hasLease() && tryPublishPassword(hash)) {
+        last.save(hash);
+        return;
+      }
+      Uninterruptibles.run(() -> Thread.sleep(RETRY_MILLIS));
+    }
+  }
+
+  private boolean tryPublishPassword(String hash) {
+    Map<String, String> values = new HashMap<>(Map.of(CONFIGURED_PASSWORD, hash));
+    Map<String, String> expected = new HashMap<>();
+    synchronized (this) {
+      if (newPassword == null) {
+        return true;
+      }
+      // Without a shared password, each node goes on using that of its own configuration.
+      if (applied.containsKey(DEFAULT_USER)) {
+        values.put(DEFAULT_USER, users.defaultUser().rules().definition());
+      }
+      for (String key : List.of(CONFIGURED_PASSWORD, DEFAULT_USER)) {
+        expected.put(key, applied.getOrDefault(key, ""));
+      }
+    }
+    return share(values, expected) == null;
+  }
+
+  /** Whether the value that is in effect for a directive has come from the cluster. */
+  private boolean isOverridden(Directive<?> directive) {
+    if (directive != REQUIREPASS) {
+      String adopted = adoptedSettings.get(directive.name());
+      return adopted != null && adopted.equals(settings.text(directive));
+    }
+    return applied.containsKey(DEFAULT_USER)
+        && (settings.get(REQUIREPASS).isEmpty()
+            ? !users.isDefaultOpen()
+            : users.overridesRequirepass());
+  }
+
+  private void warnOfOverride(Directive<?> directive) {
+    if (settings.isExplicit(directive)) {
+      LOG.warn(
+          "The {} of this node's configuration has no effect, because a command has changed it for"
+              + " the whole cluster. CONFIG SET changes it again.",
+          directive.name());
+    }
   }
 
   /** Whether the cluster, rather than this node's configuration, decides a directive's value. */
@@ -108,6 +202,25 @@ public final class SharedState {
               apply(key, value);
             }
           });
+      adoptPassword(before.get(DEFAULT_USER));
+    }
+  }
+
+  /** Keeps a newly configured password in effect on this node until the cluster has it. */
+  private void adoptPassword(@Nullable String userBefore) {
+    String user = applied.get(DEFAULT_USER);
+    if (newPassword != null && newPassword.equals(applied.get(CONFIGURED_PASSWORD))) {
+      newPassword = null;
+      if (user != null) {
+        apply(DEFAULT_USER, user);
+      }
+    }
+    if (user != null && !user.equals(userBefore) && isOverridden(REQUIREPASS)) {
+      if (newPassword != null) {
+        users.applyPassword();
+      } else {
+        warnOfOverride(REQUIREPASS);
+      }
     }
   }
 
@@ -117,6 +230,11 @@ public final class SharedState {
       error = settings.set(key, value);
       if (error == null) {
         audit.changed("config-changed", key);
+        Directive<?> directive = requireNonNull(Directive.find(key));
+        adoptedSettings.put(key, settings.text(directive));
+        if (!settings.text(directive).equals(settings.initialText(directive))) {
+          warnOfOverride(directive);
+        }
       }
     } else if (key.startsWith(USER) && value.equals(DELETED)) {
       users.remove(key.substring(USER.length()));

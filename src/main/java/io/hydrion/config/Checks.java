@@ -32,6 +32,12 @@ final class Checks {
     return text.length() > HOSTNAME_MAX ? "Zones must be less than 256 characters" : null;
   }
 
+  static @Nullable String clusterName(String text) {
+    return text.matches("[A-Za-z0-9._/-]{0,128}")
+        ? null
+        : "A cluster's name has up to 128 letters, digits, dots, dashes, underscores and slashes";
+  }
+
   static @Nullable String fraction(String text) {
     try {
       double value = Double.parseDouble(text);

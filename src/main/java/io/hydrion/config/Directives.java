@@ -136,6 +136,8 @@ public final class Directives {
       integer("tls-session-cache-timeout", 0, INT_MAX, 300);
   public static final Directive<Integer> TLS_HANDSHAKE_TIMEOUT =
       integer("tls-handshake-timeout", 1, INT_MAX, 10).hiddenName();
+  public static final Directive<Integer> TLS_AUTO_RELOAD_INTERVAL =
+      integer("tls-auto-reload-interval", 0, INT_MAX, 5).hiddenName();
   public static final Directive<Boolean> TLS_CLUSTER = bool("tls-cluster", "no");
   public static final Directive<Boolean> CLUSTER_BUS_PORT_PROTECTED_MODE =
       bool("cluster-bus-port-protected-mode", "no").immutable().hiddenName();
@@ -625,8 +627,8 @@ public final class Directives {
       bool("cluster-split-commands", "no").hiddenName();
   public static final Directive<Boolean> CLUSTER_REBALANCE =
       bool("cluster-rebalance", "yes").hiddenName();
-  public static final Directive<Boolean> CLUSTER_LEAVE_ON_STOP =
-      bool("cluster-leave-on-stop", "no").hiddenName();
+  public static final Directive<String> CLUSTER_LEAVE_ON_STOP =
+      choice("cluster-leave-on-stop", "no", "no", "yes", "auto").hiddenName();
   public static final Directive<Boolean> CLUSTER_ALLOW_READS_WHEN_DOWN =
       bool("cluster-allow-reads-when-down", "no");
   public static final Directive<Boolean> CLUSTER_ALLOW_PUBSUBSHARD_WHEN_DOWN =
@@ -672,6 +674,8 @@ public final class Directives {
   public static final Directive<String> CLUSTER_FILE_NODE =
       text("cluster-file-node", "").immutable().hiddenName();
   public static final Directive<String> CLUSTER_SEEDS = text("cluster-seeds", "").hiddenName();
+  public static final Directive<String> CLUSTER_NAME =
+      text("cluster-name", "", Checks::clusterName).immutable().hiddenName();
   public static final Directive<String> CLUSTER_SECRET =
       text("cluster-secret", "").sensitiveValue().hiddenName();
   public static final Directive<String> CLUSTER_SECRET_ALTERNATE =

@@ -29,9 +29,12 @@ final class EnvironmentParser {
   private static final Set<String> RESERVED =
       Set.of("CLASSPATH", "HOME", "JAVA", "JAVA_HOME", "JAVA_OPTS");
 
-  /** Variables that Kubernetes and Docker links set for a service named hydrion. */
+  /**
+   * Variables that Kubernetes and Docker links set for a service named hydrion or
+   * hydrion-something.
+   */
   private static final Pattern INJECTED =
-      Pattern.compile("SERVICE_(HOST|PORT.*)|PORT_[0-9]+_(TCP|UDP).*|(ENV_.*)|NAME");
+      Pattern.compile("(.*_)?(SERVICE_(HOST|PORT.*)|PORT_[0-9]+_(TCP|UDP|SCTP).*)|ENV_.*|NAME");
 
   private EnvironmentParser() {}
 
@@ -52,7 +55,11 @@ final class EnvironmentParser {
         continue;
       }
       Directive<?> directive = directiveOf(key);
-      if (directive == null) {
+      if (isServiceAddress(key, variable.getValue())) {
+        if (directive != null) {
+          warn.accept("Environment variable " + key + " is a service's address and is ignored");
+        }
+      } else if (directive == null) {
         if (!readSecret(key, variables, consumer)) {
           warn.accept(
               "Environment variable "
@@ -60,8 +67,6 @@ final class EnvironmentParser {
                   + " names no directive and is ignored"
                   + suggestion(key));
         }
-      } else if (isServiceAddress(directive, variable.getValue())) {
-        warn.accept("Environment variable " + key + " is a service's address and is ignored");
       } else {
         read(key, directive, variable.getValue(), consumer);
       }
@@ -93,8 +98,9 @@ final class EnvironmentParser {
     return RESERVED.contains(suffix) || INJECTED.matcher(suffix).matches();
   }
 
-  private static boolean isServiceAddress(Directive<?> directive, String value) {
-    return directive.name().equals("port") && value.contains("://");
+  /** Whether a variable is like {@code HYDRION_CLUSTER_PORT=tcp://10.0.0.1:6379}. */
+  private static boolean isServiceAddress(String key, String value) {
+    return key.endsWith("_PORT") && value.contains("://");
   }
 
   private static @Nullable Directive<?> directiveOf(String key) {

@@ -22,7 +22,6 @@ final class NewerDirectives {
       List.of(
           // Unimplemented security features: non-default values are refused.
           textOrNone("unixsocketgroup").immutable().refused(),
-          count("tls-auto-reload-interval", 0).refused(),
           textOrNone("tls-alt-cert-file").refused(),
           textOrNone("tls-alt-key-file").refused(),
           textOrNone("tls-alt-key-file-pass").sensitiveValue().refused(),

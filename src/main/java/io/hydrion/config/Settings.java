@@ -39,12 +39,16 @@ public final class Settings implements SettingsView {
   private static final String SYNTAX_ERROR = "ERR syntax error";
   private static final String LOADING = "LOADING Redis is loading the dataset in memory";
 
+  /** What CONFIG GET shows for a password of which this node has only the cluster's hash. */
+  private static final String OVERRIDDEN = "(overridden by the cluster)";
+
   private final Config config;
   private final ReentrantLock lock = new ReentrantLock();
   private final Map<Directive<?>, List<ApplyHook>> hooks = new HashMap<>();
   private final Map<String, Supplier<List<String>>> lineOwners = new HashMap<>();
   private final @Nullable Path temporaryDirectory;
   private Predicate<Directive<?>> excludedFromRewrite = directive -> false;
+  private volatile Predicate<Directive<?>> overridden = directive -> false;
   private volatile Object[] values;
   private volatile Object[] typed;
 
@@ -134,8 +138,8 @@ public final class Settings implements SettingsView {
   /**
    * Where the value of a directive comes from.
    *
-   * @param source the source of its {@link Origin}; "default"; or "runtime" if it is no longer the
-   *     value that the server has started with
+   * @param source the source of its {@link Origin}; "default"; "cluster" if the node has it from
+   *     its cluster; or "runtime" if it is no longer the value that the server has started with
    * @param location the file and line; empty: none
    */
   public record Source(
@@ -157,10 +161,11 @@ public final class Settings implements SettingsView {
 
   private Source source(Directive<?> directive) {
     boolean isChanged = !value(directive).equals(config.values[directive.index()]);
-    Origin origin = isChanged ? null : config.origins[directive.index()];
+    String changer = overridden.test(directive) ? "cluster" : isChanged ? "runtime" : null;
+    Origin origin = changer != null ? null : config.origins[directive.index()];
     return new Source(
         directive.name(),
-        isChanged ? "runtime" : origin == null ? "default" : origin.source(),
+        changer != null ? changer : origin == null ? "default" : origin.source(),
         origin == null ? "" : origin.location(),
         directive.kind().format(directive.defaultValue()),
         directive.mutability() != Directive.Mutability.IMMUTABLE);
@@ -262,7 +267,7 @@ public final class Settings implements SettingsView {
     return matches.values().stream().flatMap(List::stream).toList();
   }
 
-  private static void getMatching(
+  private void getMatching(
       String pattern, boolean withHidden, Object[] now, Map<String, List<String>> matches) {
     for (Directive<?> directive : Directive.all()) {
       if ((directive.hidden() && !withHidden) || directive.statement()) {
@@ -278,10 +283,13 @@ public final class Settings implements SettingsView {
     }
   }
 
-  private static void addMatch(
+  private void addMatch(
       String name, Directive<?> directive, Object[] now, Map<String, List<String>> matches) {
-    matches.computeIfAbsent(
-        Bytes.lower(name), any -> List.of(name, directive.kind().format(now[directive.index()])));
+    String text =
+        directive.sensitive() && overridden.test(directive)
+            ? OVERRIDDEN
+            : directive.kind().format(now[directive.index()]);
+    matches.putIfAbsent(Bytes.lower(name), List.of(name, text));
   }
 
   /** CONFIG SET from within the process, with the permissions of a local client. */
@@ -328,6 +336,8 @@ public final class Settings implements SettingsView {
         return LOADING;
       } else if (!seen.add(Bytes.lower(name))) {
         return failed(name, "duplicate parameter");
+      } else if (directive.sensitive() && pairs.get(i + 1).equals(OVERRIDDEN)) {
+        return failed(name, "that is a remark of CONFIG GET, and no password");
       }
     }
     return null;
@@ -493,6 +503,14 @@ public final class Settings implements SettingsView {
     } finally {
       lock.unlock();
     }
+  }
+
+  /**
+   * Sets the test for directives whose value in effect has come from the cluster, which CONFIG GET
+   * and CONFIG SOURCES then report. It must not block.
+   */
+  public void setOverridden(Predicate<Directive<?>> directives) {
+    overridden = directives;
   }
 
   /** The value that CONFIG REWRITE saves; null if the directive's lines stay as they are. */

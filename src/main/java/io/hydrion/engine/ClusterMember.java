@@ -20,6 +20,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.InSyncReplicas;
+import io.hydrion.cluster.PasswordRecord;
 import io.hydrion.cluster.agent.ClusterAgent;
 import io.hydrion.cluster.agent.ClusterAgent.Progress;
 import io.hydrion.cluster.agent.RaftQuorum;
@@ -117,7 +118,12 @@ final class ClusterMember implements AutoCloseable {
             return agent;
           };
       RaftQuorum quorum = new RaftQuorum(isAnywhere ? 0 : Announcement.busPort(settings), starter);
-      engine.joinCluster(quorum.id(), quorum, announcement, server.nodeLinks());
+      engine.joinCluster(
+          quorum.id(),
+          quorum,
+          announcement,
+          server.nodeLinks(),
+          new PasswordRecord(disk, directory));
       requireNonNull(engine.cluster()).setLossAcceptor(marker::dismiss);
       return new ClusterMember(engine, quorum, marker);
     } catch (NoClassDefFoundError e) {
@@ -188,13 +194,14 @@ final class ClusterMember implements AutoCloseable {
       implements PeerAuthenticator {
     @Override
     public @Nullable String secret(boolean isLocal) {
-      return admission.nodeSecret(isLocal);
+      String secret = admission.nodeSecret(isLocal);
+      return secret == null ? null : NodeLogin.qualify(settings, secret);
     }
 
     @Override
     public @Nullable String alternateSecret() {
       return NodeLogin.isOn(settings) && !settings.get(CLUSTER_SECRET_ALTERNATE).isEmpty()
-          ? settings.get(CLUSTER_SECRET_ALTERNATE)
+          ? NodeLogin.qualify(settings, settings.get(CLUSTER_SECRET_ALTERNATE))
           : null;
     }
 

@@ -19,6 +19,7 @@ import static java.util.Objects.requireNonNull;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.PasswordRecord;
 import io.hydrion.cluster.ReplicationGroup;
 import io.hydrion.cluster.ReportedRole;
 import io.hydrion.cluster.SharedState;
@@ -535,9 +536,14 @@ public final class Engine implements AutoCloseable {
    * Makes this server a node of a cluster, which it joins when it begins to serve clients.
    *
    * @param id 40 hexadecimal digits, the same at each start
+   * @param password null if the node keeps nothing of its cluster across restarts
    */
   void joinCluster(
-      String id, MetadataQuorum quorum, Announcement announcement, ForwardingTransport transport) {
+      String id,
+      MetadataQuorum quorum,
+      Announcement announcement,
+      ForwardingTransport transport,
+      @Nullable PasswordRecord password) {
     Cluster joined =
         new Cluster(id, quorum, announcement, context, executor, replication, transport);
     cluster = joined;
@@ -546,7 +552,7 @@ public final class Engine implements AutoCloseable {
     settings.excludeFromRewrite(directive -> ReportedRole.determines(directive, settings));
     SharedState shared = joined.shared();
     if (shared != null) {
-      shared.start();
+      shared.start(password);
     }
     migrations =
         new SlotMigrations(

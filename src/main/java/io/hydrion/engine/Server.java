@@ -3,7 +3,6 @@ package io.hydrion.engine;
 import static io.hydrion.config.Directives.ALWAYS_SHOW_LOGO;
 import static io.hydrion.config.Directives.APPENDONLY;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
-import static io.hydrion.config.Directives.CLUSTER_LEAVE_ON_STOP;
 import static io.hydrion.config.Directives.DIR;
 import static io.hydrion.config.Directives.HIDE_USER_DATA_FROM_LOG;
 import static io.hydrion.config.Directives.HTTP_PORT;
@@ -78,8 +77,7 @@ public final class Server implements AutoCloseable {
    */
   private static final long NODE_WARM_UP_DELAY_MILLIS = 60_000;
 
-  /** How long a server that stops tries to give its slots away. */
-  private static final long LEAVE_MILLIS_MAX = 600_000;
+  private static final long TLS_CHECK_MILLIS = 1000;
 
   private final Settings settings;
   private final Engine engine;
@@ -283,6 +281,7 @@ public final class Server implements AutoCloseable {
               isProcess ? settings.localIoThreads() : settings.ioThreads());
       engine.persistence.loading().begin(); // no command may run before the data has been loaded
       engine.tls.start();
+      engine.context.timers().every(TLS_CHECK_MILLIS, engine.tls::checkFiles);
       server.listen(engine.modules.ports);
       Server hydrion = new Server(engine, server, isProcess);
       boolean keepsFiles = isProcess || settings.isExplicit(DIR);
@@ -294,7 +293,8 @@ public final class Server implements AutoCloseable {
             engine.sources.runId(),
             quorum,
             new Announcement(settings, List::of),
-            server.nodeLinks());
+            server.nodeLinks(),
+            null);
       } else if (settings.get(CLUSTER_ENABLED)) {
         hydrion.member = ClusterMember.join(engine, server, disk);
       }
@@ -523,8 +523,8 @@ public final class Server implements AutoCloseable {
    */
   public boolean requestStop(Set<ShutdownOption> options) {
     SlotMigrations moves = engine.migrations();
-    if (moves != null && settings().get(CLUSTER_LEAVE_ON_STOP) && !isStopRequested()) {
-      String error = moves.leaveWithin(LEAVE_MILLIS_MAX);
+    if (moves != null && !isStopRequested()) {
+      String error = moves.leaveBeforeStop();
       if (error != null) {
         LOG.warn("This node stops as a member of the cluster: {}", error);
       }

@@ -1,10 +1,12 @@
 package io.hydrion.replication;
 
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.MASTERAUTH;
 import static io.hydrion.config.Directives.MASTERUSER;
 import static io.hydrion.config.Directives.PORT;
 import static io.hydrion.config.Directives.REPLICA_ANNOUNCE_IP;
 import static io.hydrion.config.Directives.REPLICA_ANNOUNCE_PORT;
+import static io.hydrion.config.Directives.REQUIREPASS;
 import static io.hydrion.config.Directives.TLS_PORT;
 
 import io.hydrion.config.Settings;
@@ -70,7 +72,7 @@ final class ReplicationHandshake {
         && !pong.startsWith("-ERR operation not permitted")) {
       throw new IOException("Error reply to PING from master: '" + pong + "'");
     }
-    authenticate();
+    authenticate(pong.startsWith("-NOAUTH"));
     checkNode();
     compareKeys();
     long announced = settings.get(REPLICA_ANNOUNCE_PORT);
@@ -86,8 +88,13 @@ final class ReplicationHandshake {
     return synchronize(handsOver);
   }
 
-  private void authenticate() throws IOException {
+  private void authenticate(boolean needsLogin) throws IOException {
     String password = settings.getOrNull(MASTERAUTH);
+    String user = password == null ? null : settings.getOrNull(MASTERUSER);
+    if (password == null && needsLogin && settings.get(CLUSTER_ENABLED)) {
+      // Nodes without a secret have the same password, or the cluster bus would refuse them.
+      password = settings.getOrNull(REQUIREPASS);
+    }
     if (password == null && !NodeLogin.isOn(settings)) {
       return;
     }
@@ -96,13 +103,10 @@ final class ReplicationHandshake {
     }
     if (password == null || NodeLogin.isOn(settings)) {
       proveSecret();
+    } else if (user != null) {
+      auth("AUTH", ConfigText.toByteString(user), ConfigText.toByteString(password));
     } else {
-      String user = settings.getOrNull(MASTERUSER);
-      if (user != null) {
-        auth("AUTH", ConfigText.toByteString(user), ConfigText.toByteString(password));
-      } else {
-        auth("AUTH", ConfigText.toByteString(password));
-      }
+      auth("AUTH", ConfigText.toByteString(password));
     }
   }
 
@@ -110,7 +114,7 @@ final class ReplicationHandshake {
     String nonce = NodeLogin.nonce();
     NodeLogin login =
         new NodeLogin(settings, primary, nonce, auth("AUTH", Users.NODE, primary, nonce));
-    if (!auth("AUTH", Users.NODE, login.proof()).equals(login.confirmation())) {
+    if (!login.isConfirmedBy(auth("AUTH", Users.NODE, login.proof()))) {
       throw new IOException("The server does not know cluster-secret");
     }
   }
@@ -136,7 +140,7 @@ final class ReplicationHandshake {
           ask(
               "REPLCONF",
               "cluster-primary",
-              expected.primary(),
+              NodeLogin.qualify(settings, expected.primary()),
               replication.isStopping() ? "cluster-stopping-replica" : "cluster-replica",
               expected.replica());
       if (isError(reply)) {

@@ -29,6 +29,8 @@ class HealthcheckTest {
         .redirectOutput(ProcessBuilder.Redirect.DISCARD);
     probe.environment().put("HYDRION_PORT", Integer.toString(server.port()));
     probe.environment().put("HYDRION_HTTP_PORT", Integer.toString(httpPort));
+    // Kubernetes sets this for a Service named hydrion-tls.
+    probe.environment().put("HYDRION_TLS_PORT", "tcp://10.0.0.1:6379");
     probe.environment().put("HYDRION_REQUIREPASS", password);
     return probe.start().waitFor() == 0;
   }

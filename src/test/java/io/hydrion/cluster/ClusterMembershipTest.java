@@ -119,7 +119,7 @@ class ClusterMembershipTest extends RealNodes {
   }
 
   @Test
-  void removedNode_rejoinsAtItsStart_onlyIfItLeftBecauseItStopped() throws IOException {
+  void removedNode_rejoinsAtItsStart_unlessItWasForgotten() throws IOException {
     Hydrion seed = start("a");
     Hydrion node = start("b", seed(seed));
     awaitCluster(seed, node);
@@ -133,14 +133,16 @@ class ClusterMembershipTest extends RealNodes {
     ok(node, "CLUSTER LEAVE");
     node.close();
     node = start("b", seed(seed));
-    assertAlone(node);
-    meet(seed, node);
+    awaitCluster(seed, node);
 
     String id = id(node);
     node.close();
     ok(seed, "CLUSTER FORGET " + id);
-    awaitCluster(start("b", seed(seed)));
+    node = start("b", seed(seed));
+    awaitCluster(node);
     awaitCluster(seed);
+    awaitReply(node, "CLUSTER PROBLEMS", "was removed from its cluster", "CLUSTER MEET");
+    meet(node, seed);
   }
 
   @Test

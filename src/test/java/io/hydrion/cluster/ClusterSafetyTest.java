@@ -14,6 +14,7 @@ import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.security.acl.NodeLogin;
 import io.hydrion.security.acl.Users;
 import io.hydrion.testing.RawSocket;
+import io.hydrion.util.Bytes;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -236,7 +237,8 @@ class ClusterSafetyTest extends TwoNodes {
     try (RawSocket node = new RawSocket(second.port())) {
       String challenge = node.call("AUTH", Users.NODE, address, "1").substring(1).strip();
       NodeLogin login = new NodeLogin(TestServers.settings(first), address, "1", challenge);
-      assertThat(node.call("AUTH", Users.NODE, login.proof())).contains(login.confirmation());
+      String proof = login.proof();
+      assertThat(node.call("AUTH", Users.NODE, proof)).contains(login.confirm(Bytes.of(proof)));
 
       assertThat(node.call("AUTH", Users.NODE, login.proof())).startsWith("-WRONGPASS");
       node.call("AUTH", Users.NODE, address, "1");

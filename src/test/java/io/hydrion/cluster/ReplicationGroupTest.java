@@ -725,7 +725,7 @@ class ReplicationGroupTest {
     Switchover stopping = EngineParts.migrations(TestServers.engine(primary.server)).switchover();
     Supplier<Set<String>> awaited =
         () -> EngineParts.progress(TestServers.engine(replica.server)).inSync();
-    stopping.prepareStop();
+    stopping.prepareStop(0);
     replica.run("SET a 1");
     for (int report = 0; report < 3; report++) {
       assertThat(replica.run("WAIT 1 0")).isEqualTo("1");

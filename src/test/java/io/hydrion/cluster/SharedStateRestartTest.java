@@ -9,6 +9,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
+import io.hydrion.testing.LogLines;
 import io.hydrion.testing.TestPorts;
 import java.io.IOException;
 import java.io.InputStream;
@@ -124,6 +125,48 @@ class SharedStateRestartTest extends RealNodes {
     assertThat(run(alone, "INFO replication")).doesNotContain("role:master");
     assertNewUsers(node(1));
     assertNewUsers(node(0));
+  }
+
+  @Test
+  void passwordThatChangesInTheConfiguration_replacesTheSharedOne_once() throws IOException {
+    List<Hydrion> nodes = form();
+    changeUsers(nodes.getFirst());
+    nodes.get(2).close();
+    Hydrion restarted;
+    try (LogLines log = new LogLines(SharedState.class.getName())) {
+      restarted = node(2);
+      assertThat(log.lines()).anyMatch(line -> line.contains("requirepass of this node's"));
+    }
+    assertThat(run(restarted, "CONFIG GET requirepass")).contains("overridden by the cluster");
+    assertThat(run(restarted, "CONFIG SOURCES requirepass")).contains("cluster");
+    assertThat(run(restarted, "CONFIG SOURCES min-replicas-sync")).contains("cluster");
+    assertThat(
+            KeptServers.run(
+                restarted.client(), "CONFIG", "SET", "requirepass", "(overridden by the cluster)"))
+        .contains("no password");
+
+    restarted.close();
+    restarted = node(2, "--requirepass", "declared");
+    assertThat(logIn(restarted, "declared")).isEqualTo("OK");
+    assertThat(logIn(restarted, "new")).startsWith("WRONGPASS");
+    assertThat(run(restarted, "CONFIG GET requirepass")).contains("declared");
+    assertThat(run(restarted, "CONFIG SOURCES requirepass")).contains("command line");
+    await().atMost(AWAIT_TIMEOUT).until(() -> logIn(nodes.getFirst(), "declared").equals("OK"));
+
+    // The rest of the rolling restart does not undo a later command.
+    awaitReady(restarted);
+    assertThat(run(restarted, "CONFIG SET requirepass later")).isEqualTo("OK");
+    nodes.get(1).close();
+    Hydrion next = node(1, "--requirepass", "declared");
+    awaitReady(next);
+    assertThat(logIn(next, "later")).isEqualTo("OK");
+    assertThat(logIn(next, "declared")).startsWith("WRONGPASS");
+  }
+
+  private static String logIn(Hydrion node, String password) {
+    try (Jedis client = TwoNodes.direct(node)) {
+      return call(client, "AUTH " + password);
+    }
   }
 
   @Test

@@ -38,6 +38,8 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ConfigTest {
   @TempDir Path directory;
@@ -206,6 +208,25 @@ class ConfigTest {
             org.assertj.core.groups.Tuple.tuple("DEBUG", ""));
     assertThat(new Settings(config).get(PORT)).isEqualTo(6379);
     assertThat(config.warnings()).hasSize(2).allMatch(w -> w.contains("is ignored"));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"CLUSTER", "CLUSTER_PROXY", "TLS", "HTTP", "SENTINEL", "HEADLESS"})
+  void environment_linksOfAnyService_areIgnored(String service) {
+    String prefix = "HYDRION_" + service;
+    Map<String, String> links =
+        Map.of(
+            prefix + "_PORT", "tcp://10.0.0.1:6379",
+            prefix + "_PORT_6379_TCP", "tcp://10.0.0.1:6379",
+            prefix + "_PORT_6379_TCP_PORT", "6379",
+            prefix + "_SERVICE_HOST", "10.0.0.1",
+            prefix + "_SERVICE_PORT_RESP", "6379");
+
+    Config config = Config.builder().environment(links).build();
+
+    assertThat(new Settings(config).get(List.of("*port")))
+        .isEqualTo(new Settings(Config.builder().build()).get(List.of("*port")));
+    assertThat(config.warnings()).allMatch(warning -> warning.contains("a service's address"));
   }
 
   @Test

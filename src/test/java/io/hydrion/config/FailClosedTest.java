@@ -48,7 +48,7 @@ class FailClosedTest {
     "bind-source-addr, 10.0.0.1",
     "socket-mark-id, 7",
     "unixsocketgroup, app",
-    "tls-auto-reload-interval, 60"
+    "tls-groups, X25519"
   })
   void missingSafeguard_stopsTheStart_andCannotBeSet(String name, String value) {
     assertThatThrownBy(() -> Config.builder().set(name, value).build())

@@ -8,6 +8,7 @@ import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.expiry.ActiveExpiry;
 import io.hydrion.persistence.log.Journal;
+import io.hydrion.security.tls.Tls;
 import io.hydrion.server.ModulePort;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -18,6 +19,10 @@ public final class EngineParts {
 
   public static List<ModulePort> ports(Engine engine) {
     return engine.modules.ports;
+  }
+
+  public static Tls tls(Engine engine) {
+    return engine.tls;
   }
 
   public static CommandExecutor executor(Engine engine) {

@@ -1,5 +1,6 @@
 package io.hydrion.cluster.agent;
 
+import static io.hydrion.config.Directives.CLUSTER_NAME;
 import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
 
 import io.hydrion.cluster.bus.ClusterBus;
@@ -112,8 +113,8 @@ final class AgentState {
   synchronized void accept(@Nullable String cluster, Topology next) {
     if (Objects.equals(cluster, membership.cluster()) && next.epoch() > topology.epoch()) {
       bus.setVersions(versions.adopt(next.version()));
-      topology = next;
-      topologyFile.remember(cluster, next);
+      topology = next.underName(settings.getOrNull(CLUSTER_NAME));
+      topologyFile.remember(cluster, topology);
       if (next.node(id) != null) {
         membership.arrive();
         if (released.isDone()) {

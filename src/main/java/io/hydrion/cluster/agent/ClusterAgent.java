@@ -4,8 +4,10 @@ import static io.hydrion.config.Directives.BIND;
 import static io.hydrion.config.Directives.CLUSTER_ACKS;
 import static io.hydrion.config.Directives.CLUSTER_AUTO_RECOVERY;
 import static io.hydrion.config.Directives.CLUSTER_FILE;
+import static io.hydrion.config.Directives.CLUSTER_NAME;
 import static io.hydrion.config.Directives.CLUSTER_REBALANCE;
 import static io.hydrion.config.Directives.CLUSTER_REPLICAS;
+import static io.hydrion.config.Directives.CLUSTER_SEEDS;
 
 import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
@@ -98,6 +100,11 @@ public final class ClusterAgent implements AutoCloseable {
 
   private static final long FOUNDING_MILLIS = 30_000;
   private static final long LEAVING_MILLIS = 3000;
+
+  private static final String REMOVED =
+      "This node was removed from its cluster by CLUSTER FORGET or RESET, so it ignores its seeds."
+          + " To add it again, send it CLUSTER MEET with the address of a member, or start it with"
+          + " an empty directory.";
 
   /**
    * The state of a server's data, as reported in its heartbeats.
@@ -192,7 +199,7 @@ public final class ClusterAgent implements AutoCloseable {
     NodeIdentity identity = NodeIdentity.loadOrCreate(disk, directory, random);
     String id = identity.id();
     membership = new Membership(identity, settings, disk, directory);
-    topologyFile = new TopologyFile(disk, directory);
+    topologyFile = new TopologyFile(disk, directory, info.clusterName());
     if (identity.cluster() != null) {
       topologyFile.requireSameMode(id, info);
     }
@@ -204,7 +211,14 @@ public final class ClusterAgent implements AutoCloseable {
     try {
       bus.listen(settings.get(BIND), port);
       local = new LocalNode(settings, bus, membership, progress, identity, info);
-      local.refuseIfRunningAt(identity.address());
+      if (topologyFile.isRenamed()) {
+        LOG.warn(
+            "This directory is from a cluster with another cluster-name. The node forgets the saved"
+                + " addresses, and looks for the nodes of '{}' at its seeds.",
+            settings.get(CLUSTER_NAME));
+      } else {
+        local.refuseIfRunningAt(identity.address());
+      }
       membership.runsAt(local.info().busAddress());
       gossip =
           new Gossip(
@@ -485,6 +499,12 @@ public final class ClusterAgent implements AutoCloseable {
     String obstacle = discovery.problem();
     if (membership.cluster() == null && obstacle != null) {
       known = ClusterHealth.withoutLeader(obstacle);
+    }
+    if (membership.isDetached()
+        && !settings.get(CLUSTER_SEEDS).isBlank()
+        && state.topology().nodes().size() <= 1
+        && state.topology().slots().isEmpty()) {
+      known = isFresh ? known.with(REMOVED) : ClusterHealth.withoutLeader(REMOVED);
     }
     known = known.withProblemsOf(local.info(), sender.ownProblems());
     return refusal == null ? known : known.with(refusal);

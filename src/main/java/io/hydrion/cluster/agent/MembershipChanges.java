@@ -226,7 +226,10 @@ final class MembershipChanges {
         local.restoreWeight();
         rejoining =
             proposals
-                .submit(new TopologyChange.Join(local.id(), local.info()))
+                .submit(
+                    membership.returns()
+                        ? new TopologyChange.Rejoin(local.id(), local.info())
+                        : new TopologyChange.Join(local.id(), local.info()))
                 .whenCompleteAsync((done, failure) -> {}, loop::execute);
       }
     } else if (isReleased && !state.released().isDone()) {

@@ -9,6 +9,7 @@ import io.hydrion.util.Uninterruptibles;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -41,17 +42,26 @@ final class TopologyFile {
   // Whether saving the topology has failed. Only the writer thread uses it.
   private boolean hasFailed;
 
-  TopologyFile(Disk disk, Path directory) {
+  private boolean isRenamed;
+
+  TopologyFile(Disk disk, Path directory, @Nullable String clusterName) {
     this.disk = disk;
     this.directory = directory;
     try {
       Known saved = JsonFile.read(disk, directory.resolve(NAME), Known.class, BYTES_MAX);
       if (saved != null) {
-        newest = saved;
+        newest = new Known(saved.cluster, saved.topology.underName(clusterName));
+        isRenamed =
+            !List.copyOf(newest.topology.nodes()).equals(List.copyOf(saved.topology.nodes()));
       }
     } catch (IOException e) {
       LOG.warn("Cannot read {}; the leader will send the topology: {}", NAME, e.toString());
     }
+  }
+
+  /** Whether the file had addresses from another {@code cluster-name} when the node started. */
+  boolean isRenamed() {
+    return isRenamed;
   }
 
   Known newest() {

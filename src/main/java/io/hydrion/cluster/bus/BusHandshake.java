@@ -16,11 +16,15 @@ import io.netty.handler.ssl.SslHandler;
 import java.net.SocketAddress;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import javax.crypto.Mac;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Both ends of a connection prove that they know the cluster's secret before anything else is read.
@@ -30,6 +34,9 @@ import javax.crypto.Mac;
  * connecting → accepting   nonce c, 32 bytes; HMAC-SHA256(secret, "connect" a c)
  * accepting → connecting   HMAC-SHA256(secret, "accept" a c)
  * </pre>
+ *
+ * <p>While the secret is being changed, the connecting node takes the second half of its proof from
+ * its alternate secret. Either half is enough, so nodes connect if they have a secret in common.
  *
  * <p>A refusal has zeros in place of the last proof, which tells it from a node that stops.
  * Otherwise the handshake leaves the pipeline and fires {@link #DONE}. Without TLS, a {@link
@@ -41,6 +48,7 @@ final class BusHandshake extends ByteToMessageDecoder {
 
   private static final int NONCE = 32;
   private static final int PROOF = 32;
+  private static final int HALF = PROOF / 2;
   private static final int TIMEOUT_SECONDS = 5;
   private static final long DELAY_MILLIS_MAX = TIMEOUT_SECONDS * 1000 / 2;
   private static final SecureRandom RANDOM = new SecureRandom();
@@ -124,13 +132,7 @@ final class BusHandshake extends ByteToMessageDecoder {
         in.readBytes(other);
         byte[] given = ByteBufUtil.getBytes(in.readSlice(PROOF));
         String proved =
-            Stream.of(secret, authenticator.alternateSecret())
-                .filter(
-                    each ->
-                        each != null
-                            && MessageDigest.isEqual(given, proof(each, "connect", own, other)))
-                .findFirst()
-                .orElse(null);
+            find(secret, each -> sharesAHalf(given, proof(each, "connect", own, other)));
         if (proved != null) {
           context.writeAndFlush(Unpooled.wrappedBuffer(proof(proved, "accept", own, other)));
           finish(context, proved);
@@ -143,16 +145,40 @@ final class BusHandshake extends ByteToMessageDecoder {
       if (in.readableBytes() >= NONCE) {
         in.readBytes(other);
         hasProved = true;
-        context.writeAndFlush(Unpooled.wrappedBuffer(own, proof(secret, "connect", other, own)));
+        byte[] proof = proof(secret, "connect", other, own);
+        String alternate = authenticator.alternateSecret();
+        if (alternate != null) {
+          System.arraycopy(proof(alternate, "connect", other, own), HALF, proof, HALF, HALF);
+        }
+        context.writeAndFlush(Unpooled.wrappedBuffer(own, proof));
       }
     } else if (in.readableBytes() >= PROOF) {
       byte[] given = ByteBufUtil.getBytes(in.readSlice(PROOF));
-      if (MessageDigest.isEqual(given, proof(secret, "accept", other, own))) {
-        finish(context, secret);
+      String proved =
+          find(secret, each -> MessageDigest.isEqual(given, proof(each, "accept", other, own)));
+      if (proved != null) {
+        finish(context, proved);
       } else {
         refuse(context, in);
       }
     }
+  }
+
+  /** Returns the secret or the alternate secret, whichever the peer has proved; null if neither. */
+  private @Nullable String find(String secret, Predicate<String> isProved) {
+    return Stream.concat(Stream.of(secret), Stream.ofNullable(authenticator.alternateSecret()))
+        .filter(isProved)
+        .findFirst()
+        .orElse(null);
+  }
+
+  private static boolean sharesAHalf(byte[] given, byte[] expected) {
+    return IntStream.of(0, HALF)
+        .anyMatch(
+            at ->
+                MessageDigest.isEqual(
+                    Arrays.copyOfRange(given, at, at + HALF),
+                    Arrays.copyOfRange(expected, at, at + HALF)));
   }
 
   private void finish(ChannelHandlerContext context, String secret) {

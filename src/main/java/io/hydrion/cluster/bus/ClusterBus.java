@@ -353,7 +353,8 @@ public final class ClusterBus implements AutoCloseable {
   private void warnOfRefusal(SocketAddress other) {
     warn(
         other,
-        "check cluster-secret on both nodes, or, without one, requirepass and protected-mode");
+        "check cluster-name and cluster-secret on both nodes, or, without a secret, requirepass and"
+            + " protected-mode");
   }
 
   private void warn(SocketAddress other, String advice) {

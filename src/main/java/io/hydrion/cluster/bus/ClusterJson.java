@@ -101,6 +101,7 @@ public final class ClusterJson {
   @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "change")
   @JsonSubTypes({
     @JsonSubTypes.Type(value = TopologyChange.Join.class, name = "join"),
+    @JsonSubTypes.Type(value = TopologyChange.Rejoin.class, name = "rejoin"),
     @JsonSubTypes.Type(value = TopologyChange.Forget.class, name = "forget"),
     @JsonSubTypes.Type(value = TopologyChange.Withdraw.class, name = "withdraw"),
     @JsonSubTypes.Type(value = TopologyChange.Prune.class, name = "prune"),

@@ -13,9 +13,7 @@ public interface PeerAuthenticator {
    */
   @Nullable String secret(boolean isLocal);
 
-  /**
-   * A second secret that is also accepted from connecting nodes during secret rotation, or null.
-   */
+  /** A second secret that is also offered and accepted during secret rotation, or null. */
   default @Nullable String alternateSecret() {
     return null;
   }

@@ -77,6 +77,11 @@ public final class Membership {
     return isJoining;
   }
 
+  /** Whether this node has left by itself, to join again at its next start. */
+  public synchronized boolean returns() {
+    return saved.returns();
+  }
+
   public synchronized void join(String other) throws IOException {
     List<String> rest =
         former.stream().filter(each -> !ClusterIds.areRelated(each, other)).toList();

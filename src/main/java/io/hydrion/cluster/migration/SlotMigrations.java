@@ -1,10 +1,12 @@
 package io.hydrion.cluster.migration;
 
+import static io.hydrion.config.Directives.CLUSTER_LEAVE_ON_STOP;
 import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
 import static io.hydrion.config.Directives.CLUSTER_REBALANCE;
 import static io.hydrion.config.Directives.CLUSTER_REPLICAS;
 import static io.hydrion.config.Directives.CLUSTER_SEEDS;
 import static io.hydrion.config.Directives.CLUSTER_WEIGHT;
+import static io.hydrion.config.Directives.SHUTDOWN_TIMEOUT;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.NodeProblems;
@@ -33,6 +35,7 @@ import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
@@ -67,6 +70,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   private static final long RETRY_MILLIS = 2000;
 
   private static final long LEAVE_MILLIS_MAX = 600_000;
+  private static final String TOO_LATE = "no other node has taken them in time";
   private static final long WAIT_NANOS = 20_000_000;
 
   /** How long another node has to answer a question about stores. */
@@ -440,7 +444,11 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     imports.values().removeIf(SlotImport::hasEnded);
     BitSet slots = message.slots();
     Node self = cluster.view().self();
-    if (isClosed || self == null || !self.isPrimary() || !cluster.hasLease()) {
+    if (isClosed
+        || server.replication().isStopping()
+        || self == null
+        || !self.isPrimary()
+        || !cluster.hasLease()) {
       throw new IOException("this node is not accepting slots now");
     } else if (!cluster.owns(message.from(), slots)) {
       throw new IOException(NOT_THE_OWNER);
@@ -680,7 +688,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   private void decommission() {
-    String error = leaveWithin(LEAVE_MILLIS_MAX);
+    long until = now() + LEAVE_MILLIS_MAX;
+    String error = leave(true, () -> now() < until ? null : TOO_LATE);
     if (error != null) {
       LOG.error("This node has been removed from the cluster's file, and cannot leave: {}", error);
     }
@@ -688,14 +697,15 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   /**
-   * Gives all slots to other nodes, and leaves the cluster for good, unless the moves get stuck.
+   * Gives all slots to other nodes, and leaves the cluster, unless the moves get stuck. A node with
+   * seeds joins again at its next start.
    *
    * @return the error reply; null on success
    */
   public @Nullable String leave() {
     failuresInARow.set(0);
     endedMillis = now();
-    return leave(false, this::obstacle);
+    return leave(!settings.get(CLUSTER_SEEDS).isBlank(), this::obstacle);
   }
 
   private @Nullable String obstacle() {
@@ -712,12 +722,34 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   /**
-   * Leaves the cluster like {@link #leave()}, but gives up after the given time. The node rejoins
-   * at its next start.
+   * Prepares a shutdown as {@code cluster-leave-on-stop} says. It gives up when the other nodes
+   * stop too, or after ten minutes.
+   *
+   * @return the error reply; null if this node has left, or need not leave
    */
-  public @Nullable String leaveWithin(long millis) {
-    long until = now() + millis;
-    return leave(true, () -> now() < until ? null : "no other node has taken them in time");
+  public @Nullable String leaveBeforeStop() {
+    String mode = settings.get(CLUSTER_LEAVE_ON_STOP);
+    if (mode.equals("auto") && !settings.isReplicationGroup()) {
+      switchover.prepareStop(TimeUnit.SECONDS.toMillis(settings.get(SHUTDOWN_TIMEOUT)));
+      if (!hasSlots()) {
+        return null;
+      }
+    } else if (!mode.equals("yes")) {
+      return null;
+    }
+    long until = now() + LEAVE_MILLIS_MAX;
+    AtomicLong upMillis = new AtomicLong(now());
+    return leave(
+        true,
+        () -> {
+          if (cluster.isUp()) {
+            upMillis.set(now());
+          }
+          if (!hasHeirs() || now() - upMillis.get() > settings.get(CLUSTER_NODE_TIMEOUT)) {
+            return "the other nodes are stopping or down";
+          }
+          return now() < until ? null : TOO_LATE;
+        });
   }
 
   private @Nullable String leave(boolean returns, Supplier<@Nullable String> reasonToGiveUp) {
@@ -731,18 +763,10 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     }
     if (keepsShard()) {
       switchover.handOver(node -> node.info().weight() > 0);
+    } else if (leavesSecondShardBare() && switchover.takeOver() != null) {
+      LOG.warn("This node leaves as a replica, so its primary keeps its slots without a replica");
     }
-
-    boolean hasHeirs =
-        cluster.view().topology().nodes().stream()
-            .anyMatch(
-                node ->
-                    node.isPrimary()
-                        && !node.id().equals(cluster.id())
-                        && (!settings.isReplicationGroup()
-                            || cluster.view().topology().hasSlots(node.id()))
-                        && node.info().weight() > 0);
-    if (!hasHeirs) {
+    if (!hasHeirs()) {
       return "ERR No other node can take the slots";
     }
     int weight = settings.get(CLUSTER_WEIGHT);
@@ -770,6 +794,30 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       cluster.membership().setWeight(weight);
     }
     return error;
+  }
+
+  private boolean hasHeirs() {
+    Topology topology = cluster.view().topology();
+    return topology.nodes().stream()
+        .filter(node -> node.isPrimary() && node.info().weight() > 0)
+        .filter(node -> !settings.isReplicationGroup() || topology.hasSlots(node.id()))
+        .anyMatch(node -> !node.id().equals(cluster.id()));
+  }
+
+  /**
+   * Whether this is its primary's only replica, while another primary has none. It then takes over
+   * and gives the slots away, so that its old primary becomes the missing replica.
+   */
+  private boolean leavesSecondShardBare() {
+    Topology topology = cluster.view().topology();
+    Node self = cluster.view().self();
+    return self != null
+        && self.primary() != null
+        && !settings.get(CLUSTER_SEEDS).isBlank()
+        && settings.get(CLUSTER_REBALANCE)
+        && settings.get(CLUSTER_REPLICAS) > 0
+        && topology.replicas(self.primary()).size() == 1
+        && topology.slotOwners().stream().anyMatch(node -> topology.replicas(node.id()).isEmpty());
   }
 
   /** Whether the nodes that remain after this one has left should form as many cluster shards. */

@@ -80,6 +80,9 @@ public final class Switchover {
    */
   private static final long DISK_ERROR_MILLIS = 1000;
 
+  private static final long CATCH_UP_NANOS = 50_000_000;
+
+  private static final String NOT_CONNECTED = "it is not connected to its primary";
   private static final String NO_REPLICA = "NOGOODSLAVE No suitable replica to promote";
 
   private final MigrationContext server;
@@ -95,6 +98,9 @@ public final class Switchover {
   private volatile long diskDeadlineMillis;
 
   private volatile boolean isLeavingDisk;
+
+  /** When the shutdown began, on the monotonic clock. */
+  private volatile long stoppingMillis;
 
   Switchover(MigrationContext server) {
     this.server = server;
@@ -125,14 +131,46 @@ public final class Switchover {
   /**
    * Prepares a shutdown: a primary hands its role and all writes over to an in-sync replica that is
    * not shutting down itself. Call {@link #cancelStop} if the server then keeps running.
+   *
+   * @param waitMillis how long after the first call to wait for a replica that is catching up
+   * @return how much of that time is left
    */
-  public void prepareStop() {
+  public long prepareStop(long waitMillis) {
     synchronized (takeOverLock) {
+      if (!server.replication().isStopping()) {
+        stoppingMillis = now();
+      }
       server.replication().setStopping(true);
     }
-    if (servesSlots() && replace(cluster.id(), Node::isInSync, STOP_MILLIS) == null) {
-      spreadTopology();
+    long until = stoppingMillis + waitMillis;
+    long leftMillis = Math.max(0, until - now());
+    while (servesSlots()) {
+      // Look for such replicas first, or one that gets in sync during the attempt would be missed.
+      List<Node> catchingUp = catchingUp();
+      if (replace(cluster.id(), Node::isInSync, STOP_MILLIS) == null) {
+        spreadTopology();
+        break;
+      } else if (leftMillis == 0 || catchingUp.stream().noneMatch(this::isWilling)) {
+        break;
+      }
+      server.context().clock().park(CATCH_UP_NANOS);
+      leftMillis = Math.max(0, until - now());
     }
+    return leftMillis;
+  }
+
+  /** The replicas that follow this primary's stream, but that the cluster does not count on yet. */
+  private List<Node> catchingUp() {
+    return cluster.view().topology().replicas(cluster.id()).stream()
+        .filter(node -> node.hasFailed() || !server.quorum().isSynced(node))
+        .filter(node -> !node.info().refusesFailover())
+        .filter(node -> find(server.replication().replicas(), node.id()) != null)
+        .toList();
+  }
+
+  private boolean isWilling(Node replica) {
+    String refusal = ask(replica, Kind.PROBE, HEALTHY_MILLIS).join();
+    return refusal.isEmpty() || refusal.equals(NOT_CONNECTED);
   }
 
   public void cancelStop() {
@@ -225,8 +263,9 @@ public final class Switchover {
   /** Answers {@link Kind#PROBE}. */
   CompletableFuture<byte[]> probe() {
     PrimaryLink link = server.replication().link();
+    String obstacle = obstacle();
     return CompletableFuture.completedFuture(
-        encode(link == null || !link.isUp() ? "it is not connected to its primary" : obstacle()));
+        encode(obstacle == null && (link == null || !link.isUp()) ? NOT_CONNECTED : obstacle));
   }
 
   /** Answers {@link Kind#SUCCEED}. */
@@ -345,7 +384,7 @@ public final class Switchover {
     }
     Replicas replicas = server.replication().replicas();
     if (find(replicas, id) == null) {
-      throw new IOException("it is not connected to its primary");
+      throw new IOException(NOT_CONNECTED);
     }
     long recent = server.replication().history().offset();
     replicas.askAll();

@@ -6,6 +6,7 @@ import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_HOSTNAME;
 import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_IP;
 import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_PORT;
 import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_TLS_PORT;
+import static io.hydrion.config.Directives.CLUSTER_NAME;
 import static io.hydrion.config.Directives.CLUSTER_PORT;
 import static io.hydrion.config.Directives.CLUSTER_REPLICA_NO_FAILOVER;
 import static io.hydrion.config.Directives.CLUSTER_WEIGHT;
@@ -55,15 +56,16 @@ public final class Announcement {
 
     NodeInfo info =
         new NodeInfo(
-            host(),
-            Tls.peersUseTlsPort(settings) ? tlsPort : plainPort,
-            plainPort,
-            tlsPort,
-            portOr(CLUSTER_ANNOUNCE_BUS_PORT, settings, busPort(settings)),
-            settings.get(CLUSTER_ANNOUNCE_HOSTNAME),
-            settings.get(CLUSTER_ZONE),
-            settings.get(CLUSTER_WEIGHT),
-            settings.get(CLUSTER_REPLICA_NO_FAILOVER) ? 0 : settings.get(REPLICA_PRIORITY));
+                host(),
+                Tls.peersUseTlsPort(settings) ? tlsPort : plainPort,
+                plainPort,
+                tlsPort,
+                portOr(CLUSTER_ANNOUNCE_BUS_PORT, settings, busPort(settings)),
+                settings.get(CLUSTER_ANNOUNCE_HOSTNAME),
+                settings.get(CLUSTER_ZONE),
+                settings.get(CLUSTER_WEIGHT),
+                settings.get(CLUSTER_REPLICA_NO_FAILOVER) ? 0 : settings.get(REPLICA_PRIORITY))
+            .withClusterName(settings.getOrNull(CLUSTER_NAME));
     return settings.isReplicationGroup()
         ? info.withGroup(
             new NodeInfo.GroupMember(

@@ -53,6 +53,11 @@ public record Node(
     return info.busAddress(id);
   }
 
+  Node withoutAddress() {
+    return new Node(
+        id, info.withoutAddress(), primary, isInSync, hasFailed, configEpoch, departureOffset);
+  }
+
   Node withFailed(boolean failed) {
     return new Node(id, info, primary, isInSync, failed, configEpoch, departureOffset);
   }

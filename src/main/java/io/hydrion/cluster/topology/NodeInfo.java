@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  *     operator says so
  * @param versions the cluster versions that its build supports
  * @param group its part in a replication group; null in a sharded cluster
+ * @param clusterName the {@code cluster-name} under which it has announced this; null: none
  */
 public record NodeInfo(
     String host,
@@ -32,7 +33,8 @@ public record NodeInfo(
     int weight,
     int priority,
     ClusterVersions versions,
-    @Nullable GroupMember group) {
+    @Nullable GroupMember group,
+    @Nullable String clusterName) {
   /**
    * The details that only the nodes of a replication group announce.
    *
@@ -85,6 +87,7 @@ public record NodeInfo(
         weight,
         priority,
         ClusterVersions.OF_THIS_BUILD,
+        null,
         null);
   }
 
@@ -95,17 +98,63 @@ public record NodeInfo(
 
   public NodeInfo withBusPort(int value) {
     return new NodeInfo(
-        host, port, plainPort, tlsPort, value, hostname, zone, weight, priority, versions, group);
+        host,
+        port,
+        plainPort,
+        tlsPort,
+        value,
+        hostname,
+        zone,
+        weight,
+        priority,
+        versions,
+        group,
+        clusterName);
   }
 
   public NodeInfo withWeight(int value) {
     return new NodeInfo(
-        host, port, plainPort, tlsPort, busPort, hostname, zone, value, priority, versions, group);
+        host,
+        port,
+        plainPort,
+        tlsPort,
+        busPort,
+        hostname,
+        zone,
+        value,
+        priority,
+        versions,
+        group,
+        clusterName);
   }
 
   public NodeInfo withGroup(GroupMember value) {
     return new NodeInfo(
-        host, port, plainPort, tlsPort, busPort, hostname, zone, weight, priority, versions, value);
+        host,
+        port,
+        plainPort,
+        tlsPort,
+        busPort,
+        hostname,
+        zone,
+        weight,
+        priority,
+        versions,
+        value,
+        clusterName);
+  }
+
+  public NodeInfo withClusterName(@Nullable String value) {
+    return new NodeInfo(
+        host, port, plainPort, tlsPort, busPort, hostname, zone, weight, priority, versions, group,
+        value);
+  }
+
+  /** Returns these details with an empty host and no ports, which nobody can connect to. */
+  NodeInfo withoutAddress() {
+    GroupMember member =
+        group == null ? null : new GroupMember(group.isWitness(), 0, group.isAnnounced());
+    return new NodeInfo("", 0, 0, 0, 0, "", zone, weight, priority, versions, member, clusterName);
   }
 
   /** Whether, as a replica, it takes over only when an operator says so. */

@@ -280,6 +280,21 @@ public final class Topology {
     return parsed;
   }
 
+  /**
+   * Returns this topology as a node with the given {@code cluster-name} may use it. An address that
+   * was announced under another name is left out, because it belongs to the cluster from which this
+   * one was copied.
+   */
+  public Topology underName(@Nullable String clusterName) {
+    Map<String, Node> own = new TreeMap<>(nodes);
+    own.replaceAll(
+        (id, node) ->
+            Objects.equals(node.info().clusterName(), clusterName) ? node : node.withoutAddress());
+    return own.equals(nodes)
+        ? this
+        : new Topology(epoch, own, slots, pinned, moves, left, file, copies, shared);
+  }
+
   Topology withoutShared() {
     return new Topology(epoch, nodes, slots, pinned, moves, left, file, copies, Map.of());
   }
@@ -414,6 +429,13 @@ public final class Topology {
     Topology apply(TopologyChange change) throws ChangeRefusedException {
       switch (change) {
         case TopologyChange.Join join -> join(join.id(), join.info());
+        case TopologyChange.Rejoin rejoin -> {
+          // In a replication group, the node becomes a replica, and the sync replaces its keys.
+          if (left.contains(rejoin.id()) && rejoin.info().group() == null) {
+            markAllStale(rejoin.id());
+          }
+          join(rejoin.id(), rejoin.info());
+        }
         case TopologyChange.Forget forget -> {
           // Ignore repeats: tools send CLUSTER FORGET to every node.
           if (!left.contains(forget.id())) {
@@ -679,10 +701,14 @@ public final class Topology {
       }
       replicate(node, primary);
       if (primary == null) {
-        BitSet all = new BitSet();
-        all.set(0, Slots.COUNT);
-        copies.put(node.id(), UnownedSlots.NONE.withStale(all));
+        markAllStale(node.id());
       }
+    }
+
+    private void markAllStale(String id) {
+      BitSet all = new BitSet();
+      all.set(0, Slots.COUNT);
+      copies.put(id, UnownedSlots.NONE.withStale(all));
     }
 
     private void cede(String primary, Node replica, long offset) throws ChangeRefusedException {

@@ -14,6 +14,7 @@ public sealed interface TopologyChange {
   default String describe() {
     return switch (this) {
       case Join c -> "Node " + c.id + " has joined, or has new details";
+      case Rejoin c -> "Node " + c.id + " has joined again";
       case Forget c -> "Node " + c.id + " has been removed";
       case Withdraw c -> "Node " + c.id + " has withdrawn " + count(c.slots);
       case Prune c -> "Node " + c.id + " has been forgotten: it is gone, and not needed";
@@ -53,6 +54,9 @@ public sealed interface TopologyChange {
 
   /** Adds a node, or updates its details: addresses, names, zone, weight. */
   record Join(String id, NodeInfo info) implements TopologyChange {}
+
+  /** Adds a node that has left. The keys that it still has are marked as stale copies. */
+  record Rejoin(String id, NodeInfo info) implements TopologyChange {}
 
   /** Removes a node that has no slots and no replicas. It stays out until it rejoins. */
   record Forget(String id) implements TopologyChange {}

@@ -30,6 +30,7 @@ import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.Replica;
 import io.hydrion.replication.Replicas;
 import io.hydrion.replication.Replication;
+import io.hydrion.security.acl.NodeLogin;
 import io.hydrion.security.acl.RuleException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Addresses;
@@ -423,7 +424,7 @@ public final class ReplicationCommands {
 
   private boolean isNode(String id) {
     Cluster cluster = currentCluster.get();
-    return cluster != null && cluster.id().equals(id);
+    return cluster != null && NodeLogin.qualify(context.settings(), cluster.id()).equals(id);
   }
 
   /**

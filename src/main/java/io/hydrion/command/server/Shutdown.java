@@ -85,8 +85,8 @@ public final class Shutdown {
     boolean can =
         scripts.duringShutdown(
             () -> {
-              moves.switchover().prepareStop();
-              return prepare(options);
+              long waitMillis = options.contains(ShutdownOption.NOW) ? 0 : timeoutMillis();
+              return prepare(options, moves.switchover().prepareStop(waitMillis));
             });
     if (!can) {
       moves.switchover().cancelStop();
@@ -102,13 +102,21 @@ public final class Shutdown {
    *     accepted
    */
   public boolean prepare(Set<ShutdownOption> options) {
+    return prepare(options, timeoutMillis());
+  }
+
+  private long timeoutMillis() {
+    return SECONDS.toMillis(settings.get(SHUTDOWN_TIMEOUT));
+  }
+
+  private boolean prepare(Set<ShutdownOption> options, long waitMillis) {
     if (options.contains(ShutdownOption.SAFE) && !isSafe(options.contains(ShutdownOption.FORCE))) {
       return false;
     }
     boolean canStop = false;
     pause.holdWrites();
     try {
-      canStop = scripts.duringShutdown(() -> awaitAndSave(options));
+      canStop = scripts.duringShutdown(() -> awaitAndSave(options, waitMillis));
       return canStop;
     } finally {
       if (!canStop) {
@@ -117,7 +125,7 @@ public final class Shutdown {
     }
   }
 
-  private boolean awaitAndSave(Set<ShutdownOption> options) {
+  private boolean awaitAndSave(Set<ShutdownOption> options, long waitMillis) {
     long abortsBefore = aborts;
     boolean needsSnapshot = needsSnapshot(options);
     if (needsSnapshot) {
@@ -133,7 +141,7 @@ public final class Shutdown {
       if (options.contains(ShutdownOption.NOW) || replicas.connected().isEmpty()) {
         return save(needsSnapshot, isForced);
       }
-      if (!replicas.awaitAll(SECONDS.toMillis(settings.get(SHUTDOWN_TIMEOUT)))) {
+      if (!replicas.awaitAll(waitMillis)) {
         LOG.warn("Shutdown manually aborted.");
         aborts++;
       } else if (save(needsSnapshot, isForced)) {

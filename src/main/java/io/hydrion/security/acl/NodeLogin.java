@@ -1,6 +1,7 @@
 package io.hydrion.security.acl;
 
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.config.Directives.CLUSTER_NAME;
 import static io.hydrion.config.Directives.CLUSTER_SECRET;
 import static io.hydrion.config.Directives.CLUSTER_SECRET_ALTERNATE;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -11,6 +12,8 @@ import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,7 +44,19 @@ public final class NodeLogin {
     exchange = String.join(" ", address, nonce, challenge);
     String secret = settings.get(CLUSTER_SECRET);
     String alternate = settings.get(CLUSTER_SECRET_ALTERNATE);
-    secrets = alternate.isEmpty() ? List.of(secret) : List.of(secret, alternate);
+    secrets =
+        (alternate.isEmpty() ? Stream.of(secret) : Stream.of(secret, alternate))
+            .map(each -> qualify(settings, each))
+            .toList();
+  }
+
+  /**
+   * Puts {@code cluster-name} before a secret or a node's ID. Nodes compare only qualified values,
+   * because a copy of a cluster has the secret and the IDs of its original.
+   */
+  public static String qualify(Settings settings, String value) {
+    String name = settings.get(CLUSTER_NAME);
+    return name.isEmpty() ? value : name + ' ' + value;
   }
 
   private String sign(String secret, String role) {
@@ -65,8 +80,9 @@ public final class NodeLogin {
     return HexFormat.of().formatHex(bytes);
   }
 
+  /** Returns a signature for each secret, since the other node may know only one of them. */
   public String proof() {
-    return sign(secrets.getFirst(), "connect");
+    return secrets.stream().map(secret -> sign(secret, "connect")).collect(Collectors.joining(","));
   }
 
   /**
@@ -74,14 +90,20 @@ public final class NodeLogin {
    * back, or null if the proof is wrong.
    */
   public @Nullable String confirm(byte[] proof) {
+    List<String> given = List.of(new String(proof, UTF_8).split(",", 2));
     return secrets.stream()
-        .filter(secret -> MessageDigest.isEqual(proof, sign(secret, "connect").getBytes(UTF_8)))
+        .filter(secret -> given.stream().anyMatch(each -> isSigned(each, secret, "connect")))
         .map(secret -> sign(secret, "accept"))
         .findFirst()
         .orElse(null);
   }
 
-  public String confirmation() {
-    return sign(secrets.getFirst(), "accept");
+  /** Whether the accepting node's reply proves that it knows one of this node's secrets. */
+  public boolean isConfirmedBy(String confirmation) {
+    return secrets.stream().anyMatch(secret -> isSigned(confirmation, secret, "accept"));
+  }
+
+  private boolean isSigned(String signature, String secret, String role) {
+    return MessageDigest.isEqual(signature.getBytes(UTF_8), sign(secret, role).getBytes(UTF_8));
   }
 }

@@ -27,6 +27,19 @@ record Pem(String label, String text) {
       Set.of("CERTIFICATE", "TRUSTED CERTIFICATE", "X509 CERTIFICATE");
 
   static List<Pem> read(Path file) throws IOException {
+    List<Pem> blocks = new ArrayList<>();
+    for (Matcher found = BLOCK.matcher(content(file)); found.find(); ) {
+      blocks.add(new Pem(found.group(1), found.group(2)));
+    }
+    return blocks;
+  }
+
+  /** Whether a file has a block that begins but does not end, as while it is being written. */
+  static boolean isCutOff(Path file) throws IOException {
+    return BLOCK.matcher(content(file)).replaceAll("").contains("-----BEGIN");
+  }
+
+  static String content(Path file) throws IOException {
     byte[] bytes;
     try (InputStream in = Files.newInputStream(file)) {
       bytes = in.readNBytes(FILE_BYTES_MAX + 1);
@@ -36,11 +49,7 @@ record Pem(String label, String text) {
     if (bytes.length > FILE_BYTES_MAX) {
       throw new IOException(file + ": too large for a PEM file");
     }
-    List<Pem> blocks = new ArrayList<>();
-    for (Matcher found = BLOCK.matcher(new String(bytes, ISO_8859_1)); found.find(); ) {
-      blocks.add(new Pem(found.group(1), found.group(2)));
-    }
-    return blocks;
+    return new String(bytes, ISO_8859_1);
   }
 
   /** The certificates of a file, in its order; at least one. */

@@ -5,6 +5,7 @@ import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.HTTP_TLS;
 import static io.hydrion.config.Directives.PORT;
 import static io.hydrion.config.Directives.TLS_AUTH_CLIENTS_USER;
+import static io.hydrion.config.Directives.TLS_AUTO_RELOAD_INTERVAL;
 import static io.hydrion.config.Directives.TLS_CLUSTER;
 import static io.hydrion.config.Directives.TLS_PORT;
 import static io.hydrion.config.Directives.TLS_REPLICATION;
@@ -75,6 +76,13 @@ public final class Tls {
   private final AtomicLong nextRefusalMillis = new AtomicLong(Long.MIN_VALUE);
   private volatile @Nullable TlsContexts contexts;
   private volatile boolean hasHadPort;
+  private volatile long checkedMillis;
+  private volatile boolean isChecking;
+
+  // The fingerprints of the files in use, and of those that were last warned of. Guarded by this.
+  private @Nullable String loadedFiles;
+  private @Nullable String refusedFiles;
+
   private volatile BiConsumer<String, String> refusals = (address, reason) -> {};
 
   /**
@@ -85,6 +93,7 @@ public final class Tls {
     this.settings = settings;
     this.clock = clock;
     encryptsBus = settings.get(TLS_CLUSTER);
+    checkedMillis = clock.monotonicMillis();
   }
 
   /**
@@ -102,7 +111,7 @@ public final class Tls {
     }
   }
 
-  private void load() {
+  private synchronized void load() {
     boolean hasPort = settings.get(TLS_PORT) != 0;
     if (settings.get(CLUSTER_ENABLED)) {
       if (settings.get(TLS_CLUSTER) != encryptsBus) {
@@ -118,8 +127,50 @@ public final class Tls {
       }
     }
     if (hasPort || settings.get(TLS_REPLICATION) || settings.get(TLS_CLUSTER) || encryptsHttp()) {
+      // Take the fingerprint first, so that a change while the files are read is noticed later.
+      String files = TlsFiles.fingerprint(settings);
       contexts = new TlsContexts(settings);
+      loadedFiles = files;
       LOG.info("TLS: {}", contexts);
+    }
+  }
+
+  /**
+   * Starts a check for renewed files if {@code tls-auto-reload-interval} has passed. Call it
+   * periodically from one thread. It does not block.
+   */
+  public void checkFiles() {
+    long interval = settings.get(TLS_AUTO_RELOAD_INTERVAL) * 1000L;
+    long now = clock.monotonicMillis();
+    if (contexts != null && interval > 0 && now - checkedMillis >= interval && !isChecking) {
+      checkedMillis = now;
+      isChecking = true;
+      Thread.startVirtualThread(
+          () -> {
+            try {
+              reloadIfChanged();
+            } finally {
+              isChecking = false;
+            }
+          });
+    }
+  }
+
+  /** Tries refused files again each time, because a certificate may not have been valid yet. */
+  private synchronized void reloadIfChanged() {
+    String files = TlsFiles.fingerprint(settings);
+    if (files == null || files.equals(loadedFiles)) {
+      return;
+    }
+    try {
+      TlsFiles.requireComplete(settings);
+      load();
+      refusedFiles = null;
+    } catch (ConfigException | IOException e) {
+      if (!files.equals(refusedFiles)) {
+        LOG.warn("The TLS files have changed, but TLS stays as it was: {}", e.getMessage());
+      }
+      refusedFiles = files;
     }
   }
 

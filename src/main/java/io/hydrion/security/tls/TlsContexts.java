@@ -1,7 +1,6 @@
 package io.hydrion.security.tls;
 
 import static io.hydrion.config.Directives.TLS_AUTH_CLIENTS;
-import static io.hydrion.config.Directives.TLS_CA_CERT_DIR;
 import static io.hydrion.config.Directives.TLS_CA_CERT_FILE;
 import static io.hydrion.config.Directives.TLS_CERT_FILE;
 import static io.hydrion.config.Directives.TLS_CIPHERS;
@@ -39,8 +38,6 @@ import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslProvider;
 import java.io.IOException;
 import java.net.Socket;
-import java.nio.file.DirectoryStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.cert.CertificateParsingException;
 import java.security.cert.X509Certificate;
@@ -63,9 +60,6 @@ final class TlsContexts {
   private static final Logger LOG = LoggerFactory.getLogger(TlsContexts.class);
   private static final String TLS_1_2 = "TLSv1.2";
   private static final String TLS_1_3 = "TLSv1.3";
-
-  /** The names that {@code openssl rehash} gives; OpenSSL trusts no other file of a directory. */
-  private static final String HASHED_NAME = "[0-9a-f]{8}\\.[0-9]+";
 
   private final CertifiedKey own;
   private final Tls.Certificates certificates;
@@ -184,18 +178,8 @@ final class TlsContexts {
   private static List<Authority> authorities(Settings settings) {
     List<Authority> all = new ArrayList<>();
     try {
-      if (!settings.get(TLS_CA_CERT_FILE).isEmpty()) {
-        all.addAll(Authority.read(file(settings, TLS_CA_CERT_FILE)));
-      }
-      if (!settings.get(TLS_CA_CERT_DIR).isEmpty()) {
-        try (DirectoryStream<Path> files =
-            Files.newDirectoryStream(
-                file(settings, TLS_CA_CERT_DIR),
-                file -> String.valueOf(file.getFileName()).matches(HASHED_NAME))) {
-          for (Path file : files) {
-            all.addAll(Authority.read(file));
-          }
-        }
+      for (Path file : TlsFiles.authorities(settings)) {
+        all.addAll(Authority.read(file));
       }
     } catch (IOException e) {
       throw TLS_CA_CERT_FILE.error(

@@ -274,7 +274,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
     exchange(
         command("AUTH", Users.NODE, login.proof()),
         confirmation -> {
-          if (confirmation.equals(login.confirmation())) {
+          if (login.isConfirmedBy(confirmation)) {
             greet();
           } else {
             abandon("it does not know cluster-secret");
@@ -303,7 +303,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
             new Expected(0, 0, false, this::takeClientId)),
         hello(),
         impersonate("", "", ClusterState.Acks.DEFAULT),
-        command("REPLCONF", "cluster-id", id),
+        command("REPLCONF", "cluster-id", NodeLogin.qualify(settings, id)),
         command("CLIENT", "ID"));
   }
 
