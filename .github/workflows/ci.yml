@@ -23,7 +23,7 @@ jobs:
         command: >-
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '["run"]' ||
           '["nightly load lincheck speed", "nightly random", "nightly frameworks fuzz", "nightly soak kills histories workers",
-          "nightly container hosts compose old-cpu", "nightly windows arm jcstress",
+          "nightly container hosts compose kubernetes old-cpu", "nightly windows arm jcstress",
           "nightly tcl tcl-long tcl-engines tcl-tls tcl-group"]') }}
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ matrix.command == 'run' && 90 || 360 }}
@@ -41,8 +41,7 @@ jobs:
           distribution: temurin
           java-version: 25
           cache: maven
-      - if: contains(matrix.command, 'windows')
-        uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
       - run: git config --global --add safe.directory "$PWD" && .ci/${{ matrix.command }}

@@ -3,14 +3,12 @@ package io.hydrion.cli;
 import static io.hydrion.config.Directives.BIND;
 import static io.hydrion.config.Directives.CLUSTER_BOOTSTRAP_EXPECT;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
-import static io.hydrion.config.Directives.CLUSTER_SECRET;
 import static io.hydrion.config.Directives.CLUSTER_SEEDS;
 import static io.hydrion.config.Directives.CLUSTER_SPLIT_COMMANDS;
 import static io.hydrion.config.Directives.PROTECTED_MODE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.MappingIterator;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
@@ -29,7 +27,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.yaml.snakeyaml.Yaml;
 
-/** The files for Docker and Kubernetes start servers that find each other. */
+/** The files for Docker Compose start servers that find each other. */
 class DeploymentTest {
   private static final YAMLMapper YAML = new YAMLMapper();
 
@@ -114,58 +112,5 @@ class DeploymentTest {
       assertThat(Files.isExecutable(Path.of("docker", program))).isTrue();
       assertThat(Files.readString(Path.of("Dockerfile"))).contains("docker/" + program);
     }
-  }
-
-  @Test
-  void kubernetesFile_startsServersThatFindEachOther() throws IOException {
-    Map<String, JsonNode> byKind = new HashMap<>();
-    List<String> services = new ArrayList<>();
-    try (MappingIterator<JsonNode> documents =
-        YAML.readerFor(JsonNode.class).readValues(Path.of("conf/kubernetes.yaml").toFile())) {
-      documents.forEachRemaining(
-          document -> {
-            byKind.put(document.get("kind").asText(), document);
-            if (document.at("/spec/clusterIP").asText().equals("None")) {
-              services.add(document.at("/metadata/name").asText());
-            }
-          });
-    }
-    JsonNode set = byKind.get("StatefulSet");
-    String name = set.at("/spec/serviceName").asText();
-    assertThat(services).containsExactly(name);
-    JsonNode container = set.at("/spec/template/spec/containers/0");
-    List<String> arguments = texts(container.get("args"));
-    assertThat(arguments.removeFirst()).isEqualTo("server");
-    int dir = arguments.indexOf("--dir");
-    assertThat(arguments.remove(dir + 1))
-        .isEqualTo(container.at("/volumeMounts/0/mountPath").asText());
-    arguments.remove(dir);
-    Map<String, String> environment = new HashMap<>();
-    container.get("env").forEach(each -> environment.put(each.get("name").asText(), "x"));
-
-    Config config = load(arguments, environment);
-
-    assertFindsOthers(config, name + ":6379");
-    assertThat(set.at("/spec/template/spec/enableServiceLinks").asBoolean(true)).isFalse();
-    assertThat(new Settings(config).get(CLUSTER_SECRET)).isEqualTo("x");
-    assertSpreadsOverZones(set.at("/spec/template"));
-  }
-
-  private static void assertSpreadsOverZones(JsonNode pod) {
-    String zone = "topology.kubernetes.io/zone";
-    JsonNode constraints = pod.at("/spec/topologySpreadConstraints");
-    assertThat(constraints.findValuesAsText("topologyKey")).contains(zone);
-    assertThat(constraints.findValues("matchLabels")).containsOnly(pod.at("/metadata/labels"));
-
-    JsonNode container = pod.at("/spec/containers/0");
-    Map<String, String> fields = new HashMap<>();
-    for (JsonNode variable : container.get("env")) {
-      fields.put(variable.get("name").asText(), variable.findPath("fieldPath").asText());
-    }
-    assertThat(fields)
-        .containsEntry("ZONE", "metadata.labels['" + zone + "']")
-        .containsEntry("MACHINE", "spec.nodeName");
-    assertThat(container.at("/command/2").asText())
-        .isEqualTo("HYDRION_CLUSTER_ZONE=${ZONE:-$MACHINE} exec /opt/hydrion/hydrion \"$@\"");
   }
 }

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tests the health probe that the Docker image and the Kubernetes manifest use. */
+/** Tests the health probe that the Docker image and the Helm chart use. */
 @Integration
 class HealthcheckTest {
   private static Config.Builder config() {

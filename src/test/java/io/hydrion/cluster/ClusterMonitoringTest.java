@@ -169,7 +169,8 @@ class ClusterMonitoringTest extends TwoNodes {
       }
     }
     List<String> exported = metricsIn((ofReplica + get(node, "/metrics")).replaceAll("#.*", ""));
-    for (String file : List.of("conf/grafana-dashboard.json", "conf/prometheus-alerts.yml")) {
+    for (String file :
+        List.of("conf/grafana-dashboard.json", "conf/helm/hydrion/files/prometheus-alerts.yml")) {
       assertThat(metricsIn(Files.readString(Path.of(file))))
           .as(file)
           .isNotEmpty()
