@@ -3,6 +3,7 @@ import collections
 import contextlib
 import itertools
 import json
+import logging
 import pathlib
 import secrets
 import signal
@@ -18,6 +19,8 @@ from network import DOMAIN
 
 CHART = pathlib.Path(__file__).resolve().parents[3] / "conf" / "helm" / "hydrion"
 CLIENT_ERRORS = (redis.RedisError, redis.exceptions.RedisClusterException, OSError)
+
+logging.getLogger("redis").addHandler(logging.NullHandler()) # it would print each redirection
 
 
 def expect(holds, what):
@@ -59,24 +62,24 @@ class Release:
         name = name or self.values.get("auth.existingSecret", "hydrion")
         return files_of(self.plane.call("GET", f"/api/v1/namespaces/{self.namespace}/secrets/{name}"))
 
-    def deploy(self, verb, changes):
-        options = [f"--set-json={name}={json.dumps(value)}" for name, value in (self.values | changes).items()]
-        self.helm(verb, "hydrion", CHART, "--wait", f"--timeout={LIMIT_S}s", *options)
+    def deploy(self, changes, *command):
+        options = [f"--set-json={name}={json.dumps(value)}" for name, value in changes.items()]
+        self.helm(*command, "hydrion", CHART, "--wait", f"--timeout={LIMIT_S}s", *options)
         self.values |= changes
 
     def install(self):
-        self.deploy("install", {})
-        self.passwords = [self.secret()["password"]]
+        self.deploy(self.values, "install")
+        self.passwords = [self.secret()["password"] if self.values.get("auth.enabled", True) else None]
 
     def upgrade(self, changes):
-        self.deploy("upgrade", changes)
+        self.deploy(changes, "upgrade", "--reuse-values")
         self.settle()
 
     def refusal(self, changes):
         """Returns what Helm and the hook say about an upgrade that must fail, and leave all pods alone."""
         before = self.uids()
         try:
-            self.deploy("upgrade", changes)
+            self.deploy(changes, "upgrade", "--reuse-values")
         except subprocess.SubprocessError as error:
             expect(self.uids() == before, "a refused upgrade deletes no pod")
             hooks = [pod for pod in self.running() if "before-upgrade" in pod.name]
@@ -126,7 +129,7 @@ class Release:
         return [pod for pod in self.pods() if self.ask(pod, "ROLE")[0] == "master"]
 
     def client(self, kind="plain", password=None):
-        options = self.options(password)
+        options = self.options(password) | ({"ssl_check_hostname": True} if self.tls else {})
         match kind:
             case "plain":
                 return redis.Redis(self.host, **options)

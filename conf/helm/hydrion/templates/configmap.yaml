@@ -11,5 +11,6 @@ data:
     appendonly yes
     {{- if eq .Values.architecture "cluster" }}
     cluster-acks in-sync
+    cluster-leave-on-stop auto
     {{- end }}
     {{- .Values.configuration | nindent 4 }}
