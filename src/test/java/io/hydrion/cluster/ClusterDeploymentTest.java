@@ -149,7 +149,7 @@ class ClusterDeploymentTest {
               .isEqualTo(name.equals("one"));
 
           link.auth("first"); // as nodes without a secret do
-          assertThat(send(link, "REPLCONF", "cluster-node", "", "", "default")).isEqualTo("OK");
+          assertThat(send(link, "REPLCONF", "cluster-node", "", "", "DEFAULT")).isEqualTo("OK");
           for (String option : List.of("cluster-primary", "cluster-id")) {
             assertThat(send(link, "REPLCONF", option, NodeLogin.qualify(peer, id)))
                 .isEqualTo(name.equals("one") ? "OK" : "ERR This is another node");
@@ -247,7 +247,7 @@ class ClusterDeploymentTest {
             });
     cluster.awaitReady();
     cluster.assertNothingLost();
-    assertThat(cluster.run(0, "CLUSTER PROBLEMS")).isEqualTo("[]");
+    assertThat(cluster.run(0, "CLUSTER PROBLEMS")).isEmpty();
   }
 
   @Nightly
@@ -277,7 +277,10 @@ class ClusterDeploymentTest {
     try (TestDeployment cluster = sharded()) {
       cluster.grow(8);
       awaitShards(cluster, 4);
-      assertThat(cluster.withRole("master")).containsAnyOf(6, 7);
+      List<String> last = List.of(cluster.run(6, "CLUSTER MYID"), cluster.run(7, "CLUSTER MYID"));
+      assertThat(last)
+          .as("one shard")
+          .anyMatch(id -> last.contains(String.valueOf(cluster.topology(0).node(id).primary())));
       cluster.stop(List.of(6, 7));
       awaitShards(cluster, 3);
       checkLosses(cluster, 6);

@@ -44,7 +44,7 @@ class ClusterVersionsTest {
   }
 
   private static NodeInfo info(int port, ClusterVersions versions) {
-    return new NodeInfo("127.0.0.1", port, port, 0, 0, "", "", 1, 100, versions, null);
+    return new NodeInfo("127.0.0.1", port, port, 0, 0, "", "", 1, 100, versions, null, null);
   }
 
   /** Starts a node. Node "a" creates the cluster and is the seed of the others. */
