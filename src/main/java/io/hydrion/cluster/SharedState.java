@@ -46,6 +46,8 @@ public final class SharedState {
    */
   private static final String CONFIGURED_PASSWORD = "configured password";
 
+  private static final String NO_PASSWORD = PasswordRecord.hash("");
+
   private static final long RETRY_MILLIS = 200;
 
   /** How many characters a change may have, so that it fits into an entry of the Raft log. */
@@ -118,19 +120,23 @@ public final class SharedState {
   }
 
   /**
-   * Notices a new password in the configuration. A missing one is no change, so that a node that
-   * starts without its environment does not open the whole cluster.
+   * Notices a new password in the configuration. A missing one is recorded, so that the next one
+   * counts as new. But it replaces no password, or a node that starts without its environment would
+   * open the whole cluster.
    */
   private synchronized void checkPassword(PasswordRecord last) {
-    String password = settings.get(REQUIREPASS);
-    String hash = PasswordRecord.hash(password);
+    String hash = PasswordRecord.hash(settings.get(REQUIREPASS));
     String before = last.load();
     if (before == null) {
       last.save(hash);
-    } else if (!before.equals(hash) && !password.isEmpty() && !users.overridesRequirepass()) {
+    } else if (!before.equals(hash) && !users.overridesRequirepass()) {
       newPassword = hash;
       Thread.startVirtualThread(() -> publishPassword(hash, last));
     }
+  }
+
+  private boolean hasNewPassword() {
+    return newPassword != null && !newPassword.equals(NO_PASSWORD);
   }
 
   /** Tries until the cluster has the new password, or the server stops. */
@@ -152,7 +158,7 @@ public final class SharedState {
         return true;
       }
       // Without a shared password, each node goes on using that of its own configuration.
-      if (applied.containsKey(DEFAULT_USER)) {
+      if (applied.containsKey(DEFAULT_USER) && hasNewPassword()) {
         values.put(DEFAULT_USER, users.defaultUser().rules().definition());
       }
       for (String key : List.of(CONFIGURED_PASSWORD, DEFAULT_USER)) {
@@ -216,7 +222,7 @@ public final class SharedState {
       }
     }
     if (user != null && !user.equals(userBefore) && isOverridden(REQUIREPASS)) {
-      if (newPassword != null) {
+      if (hasNewPassword()) {
         users.applyPassword();
       } else {
         warnOfOverride(REQUIREPASS);

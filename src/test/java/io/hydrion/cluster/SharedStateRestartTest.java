@@ -163,6 +163,33 @@ class SharedStateRestartTest extends RealNodes {
     assertThat(logIn(next, "declared")).startsWith("WRONGPASS");
   }
 
+  @Test
+  void passwordThatIsRemovedFromTheConfiguration_opensNothing_andTakesEffectWhenItReturns()
+      throws IOException {
+    List<Hydrion> nodes = form();
+    assertThat(run(nodes.getFirst(), "CONFIG SET requirepass old")).isEqualTo("OK");
+    nodes.get(2).close();
+    Path record = directory.resolve("node2/cluster/password.json");
+    String recorded = Files.readString(record);
+
+    Hydrion restarted = node(2, "--requirepass", "");
+    await().atMost(AWAIT_TIMEOUT).until(() -> !Files.readString(record).equals(recorded));
+    assertThat(List.of(nodes.getFirst(), restarted)).noneMatch(SharedStateRestartTest::isOpen);
+
+    assertThat(KeptServers.run(nodes.getFirst().client(), "CONFIG", "SET", "requirepass", ""))
+        .isEqualTo("OK");
+    assertThat(isOpen(restarted)).isTrue();
+    restarted.close();
+    assertThat(isOpen(node(2))).isFalse();
+    await().atMost(AWAIT_TIMEOUT).until(() -> !isOpen(nodes.getFirst()));
+  }
+
+  private static boolean isOpen(Hydrion node) {
+    try (Jedis client = TwoNodes.direct(node)) {
+      return call(client, "PING").equals("PONG");
+    }
+  }
+
   private static String logIn(Hydrion node, String password) {
     try (Jedis client = TwoNodes.direct(node)) {
       return call(client, "AUTH " + password);
