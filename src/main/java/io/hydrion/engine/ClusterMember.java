@@ -20,9 +20,9 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.InSyncReplicas;
-import io.hydrion.cluster.PasswordRecord;
 import io.hydrion.cluster.agent.ClusterAgent;
 import io.hydrion.cluster.agent.ClusterAgent.Progress;
+import io.hydrion.cluster.agent.PasswordFile;
 import io.hydrion.cluster.agent.RaftQuorum;
 import io.hydrion.cluster.agent.UncleanShutdownMarker;
 import io.hydrion.cluster.agent.UncleanShutdownMarker.Durability;
@@ -119,11 +119,7 @@ final class ClusterMember implements AutoCloseable {
           };
       RaftQuorum quorum = new RaftQuorum(isAnywhere ? 0 : Announcement.busPort(settings), starter);
       engine.joinCluster(
-          quorum.id(),
-          quorum,
-          announcement,
-          server.nodeLinks(),
-          new PasswordRecord(disk, directory));
+          quorum.id(), quorum, announcement, server.nodeLinks(), new PasswordFile(disk, directory));
       requireNonNull(engine.cluster()).setLossAcceptor(marker::dismiss);
       return new ClusterMember(engine, quorum, marker);
     } catch (NoClassDefFoundError e) {
