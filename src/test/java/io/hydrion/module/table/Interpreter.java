@@ -406,7 +406,7 @@ public final class Interpreter {
     if (to.kind() == Kind.F32) {
       return (double) (float) exact(value, from).doubleValue();
     }
-    if (to.kind() == Kind.F64) {
+    if (to.isFloat()) {
       return value instanceof Double ? value : (Object) exact(value, from).doubleValue();
     }
     if (to.kind() == Kind.TIMESTAMP || to.kind() == Kind.DATE) {
@@ -418,7 +418,9 @@ public final class Interpreter {
       return value;
     }
     RoundingMode mode =
-        from.isFloat() && to.isInteger() ? RoundingMode.HALF_EVEN : RoundingMode.HALF_UP;
+        from.isFloat() && !from.equals(Type.NUMERIC) && to.isInteger()
+            ? RoundingMode.HALF_EVEN
+            : RoundingMode.HALF_UP;
     return fit(exact(value, from).setScale(to.scale(), mode).unscaledValue(), to);
   }
 
@@ -431,7 +433,7 @@ public final class Interpreter {
     Object x = a.getFirst();
     Object y = a.getLast();
     return switch (call.function()) {
-      case ADD, SUBTRACT, MULTIPLY, DIVIDE, QUOTIENT, MODULO ->
+      case ADD, SUBTRACT, MULTIPLY, DIVIDE, CHECKED_DIVIDE, QUOTIENT, MODULO ->
           type.isFloat()
               ? arithmetic(call, (Double) x, (Double) y)
               : arithmetic(call, BigInteger.valueOf((Long) x), BigInteger.valueOf((Long) y));
@@ -446,6 +448,7 @@ public final class Interpreter {
       case FLOOR -> rounded(x, first, type, RoundingMode.FLOOR);
       case CEIL -> rounded(x, first, type, RoundingMode.CEILING);
       case ROUND -> rounded(x, first, type, RoundingMode.HALF_UP);
+      case ROUND_EVEN -> rounded(x, first, type, RoundingMode.HALF_EVEN);
       case LOWER -> text(utf8(x).toLowerCase(Locale.ROOT));
       case UPPER -> text(utf8(x).toUpperCase(Locale.ROOT));
       case LENGTH -> (long) utf8(x).codePointCount(0, utf8(x).length());
@@ -505,8 +508,8 @@ public final class Interpreter {
       case ADD -> value(x + y);
       case SUBTRACT -> value(x - y);
       case MULTIPLY -> value(x * y);
-      case DIVIDE -> y == 0 ? null : value(x / y);
-      default -> y == 0 ? null : value(x % y);
+      case DIVIDE, CHECKED_DIVIDE -> y == 0 ? refuseZero() : value(x / y);
+      default -> y == 0 ? refuseZero() : value(x % y);
     };
   }
 
@@ -516,8 +519,12 @@ public final class Interpreter {
       case ADD -> fit(x.add(y), call.type());
       case SUBTRACT -> fit(x.subtract(y), call.type());
       case MULTIPLY -> fit(x.multiply(y), call.type());
-      case QUOTIENT -> zero ? null : (Object) fit(x.divide(y), call.type());
-      default -> zero ? null : (Object) fit(x.remainder(y), call.type());
+      case QUOTIENT -> zero ? refuseZero() : (Object) fit(x.divide(y), call.type());
+      default -> zero ? refuseZero() : (Object) fit(x.remainder(y), call.type());
     };
+  }
+
+  private static Object refuseZero() {
+    throw new Refused("division by zero");
   }
 }

@@ -86,9 +86,9 @@ public final class RandomTables {
       case BOOL -> (long) (n & 1);
       case I32, I64, DECIMAL -> (long) n;
       // Use multiples of 0.25, so that floating-point sums are exact in any order.
-      case F32, F64 -> n / 4.0;
+      case F32, F64, NUMERIC -> n / 4.0;
       case DATE -> 9000L + n;
-      case TIMESTAMP -> (9000L + n) * 86_400_000_000L + (n & 3) * 3_600_000_000L;
+      case TIMESTAMP, TIMESTAMPTZ -> (9000L + n) * 86_400_000_000L + (n & 3) * 3_600_000_000L;
       case TEXT, BYTES ->
           Bytes.utf8(
               WORDS[Math.floorMod(n, WORDS.length)]

@@ -30,7 +30,7 @@ public record CatalogCall(
     long timeoutMillis) {
   private static final Pattern SYSTEM_FUNCTION =
       Pattern.compile(
-          "version|current_(database|schemas|setting)|pg_\\w+|has_\\w+_privilege|to_reg\\w+|\\w+_description|format_type|(quote|parse)_ident|quote_literal|getdatabaseencoding");
+          "version|set_config|current_(database|schemas|setting)|pg_\\w+|has_\\w+_privilege|to_reg\\w+|\\w+_description|format_type|(quote|parse)_ident|quote_literal|getdatabaseencoding");
   private static final Pattern SYSTEM_WORD =
       Pattern.compile(
           "(current|session)_user|current_(role|schema|catalog)|reg(class|type|namespace)");

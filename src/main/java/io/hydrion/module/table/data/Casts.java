@@ -2,13 +2,11 @@ package io.hydrion.module.table.data;
 
 import io.hydrion.memory.Budget;
 import io.hydrion.util.Bytes;
-import java.math.BigDecimal;
 import java.util.Arrays;
-import java.util.Locale;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Conversions between types, a vector at a time. */
+/** Conversions between types, a vector at a time. A TIMESTAMPTZ is converted in UTC. */
 public final class Casts {
   /** How a cast handles a value that the target type cannot represent. */
   public enum OnError {
@@ -23,9 +21,7 @@ public final class Casts {
     if (from.equals(to) || from.kind() == Type.Kind.TEXT || to.kind() == Type.Kind.TEXT) {
       return true;
     }
-    boolean fromTime = from.kind() == Type.Kind.DATE || from.kind() == Type.Kind.TIMESTAMP;
-    boolean toTime = to.kind() == Type.Kind.DATE || to.kind() == Type.Kind.TIMESTAMP;
-    return fromTime == toTime
+    return from.isTime() == to.isTime()
         && (from.storage() == Type.Storage.BYTES) == (to.storage() == Type.Storage.BYTES);
   }
 
@@ -38,13 +34,15 @@ public final class Casts {
       case BOOL -> to.isNumber() && to.kind() != Type.Kind.DECIMAL;
       case I32 -> to.kind() == Type.Kind.I64 || to.kind() == Type.Kind.F64;
       case F32 -> to.kind() == Type.Kind.F64;
-      case DATE -> to.kind() == Type.Kind.TIMESTAMP;
+      case DATE -> to.isTime();
+      case TIMESTAMP, TIMESTAMPTZ -> to.isTime() && to.kind() != Type.Kind.DATE;
       case DECIMAL ->
           to.kind() == Type.Kind.DECIMAL
               && to.scale() >= from.scale()
               && to.precision() - to.scale() >= from.precision() - from.scale();
       case TEXT -> to.kind() == Type.Kind.BYTES;
-      case I64, F64, TIMESTAMP, BYTES -> false;
+      case NUMERIC -> to.kind() == Type.Kind.F64;
+      case I64, F64, BYTES -> false;
     };
   }
 
@@ -53,17 +51,7 @@ public final class Casts {
    * #exists}.
    */
   public static Vector cast(Vector from, Type to, OnError onError, Scratch scratch) {
-    return cast(from, to, onError, false, scratch);
-  }
 
-  /** Casts a vector, additionally accepting the lenient text formats of {@link LenientText}. */
-  public static Vector parse(Vector from, Type to, OnError onError, Scratch scratch) {
-    boolean isParsed = from.type().equals(Type.TEXT) && to.storage() != Type.Storage.BYTES;
-    return cast(from, to, onError, isParsed, scratch);
-  }
-
-  private static Vector cast(
-      Vector from, Type to, OnError onError, boolean isLenient, Scratch scratch) {
     Type type = from.type();
     if (type.equals(to)) {
       return from;
@@ -71,8 +59,8 @@ public final class Casts {
     if (isWidening(type, to)) {
       return from.as(to);
     }
-    if (to.kind() == Type.Kind.F64 && type.storage() == Type.Storage.LONG) {
-      return toDoubles(from, scratch);
+    if (to.isFloat() && to.kind() != Type.Kind.F32 && type.storage() == Type.Storage.LONG) {
+      return toDoubles(from, scratch).as(to);
     }
     int n = from.size();
     boolean[] nulls = scratch.flags();
@@ -88,13 +76,7 @@ public final class Casts {
     for (int i = 0; i < n; i++) {
       if (!nulls[i]) {
         try {
-          if (isLenient && longs != null) {
-            longs[i] = LenientText.parseLong(to, from.pool(), from.entry(i));
-          } else if (isLenient && doubles != null) {
-            doubles[i] = LenientText.parseDouble(to, from.pool(), from.entry(i));
-          } else {
-            convert(from, i, to, longs, doubles, strings);
-          }
+          convert(from, i, to, longs, doubles, strings);
           continue;
         } catch (TableException e) {
           if (onError == OnError.FAIL) {
@@ -121,7 +103,9 @@ public final class Casts {
       case F32 -> to.kind() == Type.Kind.F64;
       case TEXT -> to.kind() == Type.Kind.BYTES;
       case DECIMAL -> isLossless(from, to) && from.scale() == to.scale();
-      case I64, F64, DATE, TIMESTAMP, BYTES -> false;
+      case F64 -> to.kind() == Type.Kind.NUMERIC;
+      case NUMERIC, TIMESTAMP, TIMESTAMPTZ -> isLossless(from, to);
+      case I64, DATE, BYTES -> false;
     };
   }
 
@@ -169,33 +153,10 @@ public final class Casts {
     } else if (strings != null) {
       byte[] text =
           from.type().isFloat()
-              ? Bytes.of(text(from.type(), from.doubles()[row]))
+              ? Bytes.of(ValueText.formatSql(from.type(), from.doubles()[row]))
               : ValueText.format(from, row);
       ValueText.append(strings, text, 0, text.length);
     }
-  }
-
-  /**
-   * Formats a floating-point number as DuckDB does. Java's own format would switch to an exponent
-   * at ten million.
-   */
-  private static String text(Type type, double value) {
-    if (!Double.isFinite(value)) {
-      return Double.isNaN(value) ? "nan" : value > 0 ? "inf" : "-inf";
-    }
-    String shortest = ValueText.format(type, value);
-    int at = shortest.indexOf('E');
-    if (at < 0) {
-      return shortest;
-    }
-    int exponent = Integer.parseInt(shortest.substring(at + 1));
-    if (exponent < -4 || exponent >= 16) {
-      String digits =
-          new BigDecimal(shortest.substring(0, at)).stripTrailingZeros().toPlainString();
-      return String.format(Locale.ROOT, "%se%+03d", digits, exponent);
-    }
-    BigDecimal number = new BigDecimal(shortest).stripTrailingZeros();
-    return number.setScale(Math.max(1, number.scale())).toPlainString();
   }
 
   private static double toDouble(Vector from, int row, Type to) {
@@ -224,7 +185,7 @@ public final class Casts {
   private static long toLong(Vector from, int row, Type to) {
     return switch (from.type().storage()) {
       case LONG -> toLong(from.longs()[row], from.type(), to);
-      case DOUBLE -> toLong(from.doubles()[row], to);
+      case DOUBLE -> toLong(from.doubles()[row], from.type(), to);
       case BYTES -> {
         StringPool pool = from.pool();
         int entry = from.entry(row);
@@ -247,8 +208,8 @@ public final class Casts {
       }
       case DECIMAL -> rescale(value, from, to);
       case DATE -> Math.floorDiv(value, Times.DAY_MICROS);
-      case TIMESTAMP -> value * Times.DAY_MICROS;
-      case F32, F64, TEXT, BYTES -> throw new IllegalArgumentException(to.toString());
+      case TIMESTAMP, TIMESTAMPTZ -> value * Times.DAY_MICROS;
+      case F32, F64, NUMERIC, TEXT, BYTES -> throw new IllegalArgumentException(to.toString());
     };
   }
 
@@ -264,7 +225,8 @@ public final class Casts {
     return scaled;
   }
 
-  private static long toLong(double value, Type to) {
+  /** Converts one float. Halves go to the even integer, but those of a NUMERIC away from zero. */
+  public static long toLong(double value, Type from, Type to) {
     if (to.kind() == Type.Kind.BOOL) {
       return value == 0 ? 0 : 1;
     }
@@ -272,9 +234,12 @@ public final class Casts {
       throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("%s is out of range for %s", value, to);
     }
     if (to.kind() == Type.Kind.DECIMAL) {
-      return Decimals.of(BigDecimal.valueOf(value), to);
+      return Decimals.of(Decimals.ofFloat(value, from), to);
     }
-    double whole = Math.rint(value);
+    double whole =
+        from.equals(Type.NUMERIC) && Math.abs(value % 1) == 0.5
+            ? value + value % 1
+            : Math.rint(value);
     double limit = to.kind() == Type.Kind.I32 ? 0x1p31 : 0x1p63;
     if (whole < -limit || whole >= limit) {
       throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("%s is out of range for %s", value, to);

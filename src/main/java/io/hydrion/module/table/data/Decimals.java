@@ -40,6 +40,21 @@ public final class Decimals {
         : BigDecimal.valueOf(unscaled, scale).doubleValue(); // a division would round twice
   }
 
+  /** Returns the number of significant decimal digits that an F32 or F64 always preserves. */
+  public static int digits(Type type) {
+    return type.equals(Type.F32) ? 6 : 15;
+  }
+
+  /**
+   * Returns the decimal that a finite float stands for. As in PostgreSQL, an F32 or F64 keeps only
+   * its {@link #digits}.
+   */
+  public static BigDecimal ofFloat(double value, Type type) {
+    return type.equals(Type.NUMERIC)
+        ? BigDecimal.valueOf(value)
+        : new BigDecimal(value).round(new MathContext(digits(type), RoundingMode.HALF_EVEN));
+  }
+
   /** Whether an integer is in the range in which a double holds all integers. */
   public static boolean isExactAsDouble(long value) {
     return value >= -(1L << 53) && value <= 1L << 53;
@@ -93,7 +108,7 @@ public final class Decimals {
       }
     }
     try {
-      return of(new BigDecimal(Bytes.string(a, off, len)), type);
+      return of(new BigDecimal(Bytes.string(a, off, len).strip()), type);
     } catch (NumberFormatException e) {
       throw ValueText.unreadable(a, off, len, type);
     }

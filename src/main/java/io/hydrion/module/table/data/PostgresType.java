@@ -23,7 +23,7 @@ public enum PostgresType {
   VARCHAR(1043, 1015, -1, Type.Kind.TEXT),
   DATE(1082, 1182, 4, Type.Kind.DATE),
   TIMESTAMP(1114, 1115, 8, Type.Kind.TIMESTAMP),
-  TIMESTAMPTZ(1184, 1185, 8, Type.Kind.TIMESTAMP),
+  TIMESTAMPTZ(1184, 1185, 8, Type.Kind.TIMESTAMPTZ),
   NUMERIC(1700, 1231, -1, Type.Kind.DECIMAL),
   UUID(2950, 2951, 16, Type.Kind.TEXT);
 
@@ -50,9 +50,10 @@ public enum PostgresType {
       case I64 -> INT8;
       case F32 -> FLOAT4;
       case F64 -> FLOAT8;
-      case DECIMAL -> NUMERIC;
+      case DECIMAL, NUMERIC -> NUMERIC;
       case DATE -> DATE;
-      case TIMESTAMP -> TIMESTAMPTZ;
+      case TIMESTAMP -> TIMESTAMP;
+      case TIMESTAMPTZ -> TIMESTAMPTZ;
       case TEXT -> TEXT;
       case BYTES -> BYTEA;
     };

@@ -1,101 +1,59 @@
 package io.hydrion.module.table.data;
 
-import io.hydrion.util.Bytes;
-import java.time.DateTimeException;
+import java.math.BigDecimal;
 import java.time.LocalDate;
 import java.time.LocalDateTime;
+import java.time.ZoneId;
 import java.time.ZoneOffset;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Stream;
 
 /** Dates as days and timestamps as microseconds since 1970, from year 1 to year 9999. */
 public final class Times {
   public static final long DAY_MICROS = 86_400_000_000L;
   public static final long FIRST_DAY = LocalDate.of(1, 1, 1).toEpochDay();
   public static final long LAST_DAY = LocalDate.of(9999, 12, 31).toEpochDay();
-  private static final int[] FRACTION = {1_000_000, 100_000, 10_000, 1000, 100, 10, 1};
+
+  /** The forms of a date that mean the same in every {@link TimeSettings.DateOrder}. */
+  private static final List<String> UNAMBIGUOUS =
+      List.of("%Y-%m-%d", "%Y/%m/%d", "%Y.%m.%d", "%b %d %Y", "%b %d, %Y", "%d %b %Y", "%d-%b-%Y");
+
+  private static final Map<TimeSettings.DateOrder, List<String>> PATTERNS =
+      Map.of(
+          TimeSettings.DateOrder.YMD, UNAMBIGUOUS,
+          TimeSettings.DateOrder.MDY, with("%m/%d/%Y", "%m-%d-%Y", "%m.%d.%Y"),
+          TimeSettings.DateOrder.DMY, with("%d/%m/%Y", "%d-%m-%Y", "%d.%m.%Y"));
 
   private Times() {}
 
-  /** Reads {@code yyyy-mm-dd}. */
-  static long parseDate(byte[] a, int off, int len) {
-    if (len != 10) {
-      throw ValueText.unreadable(a, off, len, Type.DATE);
-    }
-    return day(a, off, len, Type.DATE);
-  }
-
-  private static long day(byte[] a, int off, int len, Type type) {
-    int year = digits(a, off, 4);
-    int month = digits(a, off + 5, 2);
-    int day = digits(a, off + 8, 2);
-    if (year < 1 || month < 0 || day < 0 || a[off + 4] != '-' || a[off + 7] != '-') {
-      throw ValueText.unreadable(a, off, len, type);
-    }
-    try {
-      return LocalDate.of(year, month, day).toEpochDay();
-    } catch (DateTimeException e) {
-      throw ValueText.unreadable(a, off, len, type);
-    }
+  private static List<String> with(String... more) {
+    return Stream.concat(UNAMBIGUOUS.stream(), Stream.of(more)).toList();
   }
 
   /**
-   * Reads a date, then a space or T and a time of day {@code hh:mm[:ss[.ffffff]]} with an optional
-   * Z or offset from UTC.
+   * Reads a date, with an optional time of day and an optional zone, as a value of a type.
+   *
+   * @throws TableException if it is invalid or out of range
    */
-  static long parseTimestamp(byte[] a, int off, int len) {
-    int end = off + Math.min(len, 16);
-    while (end < off + len && a[end] != 'Z' && a[end] != '+' && a[end] != '-') {
-      end++;
-    }
-    if (len < 10) {
-      throw ValueText.unreadable(a, off, len, Type.TIMESTAMP);
-    }
-    long us = day(a, off, len, Type.TIMESTAMP) * DAY_MICROS;
-    if (len == 10) {
-      return us;
-    }
-    int length = end - off;
-    boolean seconds = length >= 19;
-    boolean fraction = length > 20;
-    int hour = length >= 16 ? digits(a, off + 11, 2) : -1;
-    int minute = length >= 16 ? digits(a, off + 14, 2) : -1;
-    int second = seconds ? digits(a, off + 17, 2) : 0;
-    int part = fraction && length <= 26 ? digits(a, off + 20, length - 20) : 0;
-    boolean right =
-        (length == 16 || length == 19 || (length > 20 && length <= 26))
-            && (a[off + 10] == ' ' || a[off + 10] == 'T')
-            && a[off + 13] == ':'
-            && (!seconds || a[off + 16] == ':')
-            && (!fraction || a[off + 19] == '.');
-    if (!right || hour < 0 || hour > 23 || minute < 0 || minute > 59) {
-      throw ValueText.unreadable(a, off, len, Type.TIMESTAMP);
-    }
-    if (second < 0 || second > 59 || part < 0) {
-      throw ValueText.unreadable(a, off, len, Type.TIMESTAMP);
-    }
-    long micros = fraction ? (long) part * FRACTION[length - 20] : 0;
-    us += ((hour * 60L + minute) * 60 + second) * 1_000_000 + micros;
-    if (length < len) {
-      try {
-        us -= ZoneOffset.of(Bytes.string(a, end, len - length)).getTotalSeconds() * 1_000_000L;
-      } catch (DateTimeException e) {
-        throw ValueText.unreadable(a, off, len, Type.TIMESTAMP);
+  public static long parse(byte[] a, int off, int len, Type type, TimeSettings settings) {
+    ValueText.checkLength(type, a, off, len);
+    for (String pattern : Objects.requireNonNull(PATTERNS.get(settings.order()))) {
+      ParsedTime time = TimeParser.parse(a, off, len, pattern);
+      if (time != null) {
+        return time.as(type, settings.zone());
       }
     }
-    if (!Type.TIMESTAMP.holds(us)) {
-      throw ValueText.unreadable(a, off, len, Type.TIMESTAMP);
-    }
-    return us;
+    throw ValueText.unreadable(a, off, len, type);
   }
 
-  private static int digits(byte[] a, int off, int n) {
-    int value = 0;
-    for (int i = off; i < off + n; i++) {
-      if (a[i] < '0' || a[i] > '9') {
-        return -1;
-      }
-      value = 10 * value + a[i] - '0';
+  /** Returns a timestamp, or throws if it is out of range. */
+  public static long checked(long micros) {
+    if (!Type.TIMESTAMP.holds(micros)) {
+      throw SqlState.DATETIME_FIELD_OVERFLOW.error("the time is out of range for TIMESTAMP");
     }
-    return value;
+    return micros;
   }
 
   static String formatDate(long day) {
@@ -108,7 +66,15 @@ public final class Times {
     // Append ":00" if needed, because LocalTime.toString omits zero seconds.
     text = text.length() == 16 ? text + ":00" : text;
     long fraction = Math.floorMod(us, 1_000_000L);
-    return fraction == 0 ? text : text + "." + Long.toString(1_000_000 + fraction).substring(1);
+    return fraction == 0
+        ? text
+        : text + BigDecimal.valueOf(fraction, 6).stripTrailingZeros().toPlainString().substring(1);
+  }
+
+  /** Writes a TIMESTAMPTZ as the time in a zone, followed by the zone's offset. */
+  public static String formatInstant(long us, ZoneId zone) {
+    return formatTimestamp(TimeZones.toLocal(us, zone))
+        + TimeZones.format(TimeZones.offsetAt(us, zone));
   }
 
   /** Converts microseconds since 1970 to a date and time in UTC. */

@@ -19,11 +19,18 @@ public record Type(Kind kind, int precision, int scale) {
     DECIMAL(6, Storage.LONG),
     /** Days since 1970-01-01. */
     DATE(7, Storage.LONG),
-    /** Microseconds since 1970-01-01 00:00:00 UTC. */
+    /** A date and a time of day without a zone, as microseconds since 1970-01-01 00:00:00. */
     TIMESTAMP(8, Storage.LONG),
     /** A string of valid UTF-8. */
     TEXT(9, Storage.BYTES),
-    BYTES(10, Storage.BYTES);
+    BYTES(10, Storage.BYTES),
+    /** An instant, as microseconds since 1970-01-01 00:00:00 UTC. */
+    TIMESTAMPTZ(11, Storage.LONG),
+    /**
+     * A decimal without a fixed scale, such as a quotient or an average. It has the precision of a
+     * double, but is rounded and written like a DECIMAL.
+     */
+    NUMERIC(12, Storage.DOUBLE);
 
     private final int id;
     private final Storage storage;
@@ -55,6 +62,8 @@ public record Type(Kind kind, int precision, int scale) {
   public static final Type F64 = new Type(Kind.F64, 0, 0);
   public static final Type DATE = new Type(Kind.DATE, 0, 0);
   public static final Type TIMESTAMP = new Type(Kind.TIMESTAMP, 0, 0);
+  public static final Type TIMESTAMPTZ = new Type(Kind.TIMESTAMPTZ, 0, 0);
+  public static final Type NUMERIC = new Type(Kind.NUMERIC, 0, 0);
   public static final Type TEXT = new Type(Kind.TEXT, 0, 0);
   public static final Type BYTES = new Type(Kind.BYTES, 0, 0);
 
@@ -93,7 +102,7 @@ public record Type(Kind kind, int precision, int scale) {
     }
     throw TableException.invalid(
         "unknown type '%s': there are BOOL, I32, I64, F32, F64, DECIMAL(p,s), DATE, TIMESTAMP,"
-            + " TEXT, BYTES",
+            + " TIMESTAMPTZ, TEXT, BYTES",
         text);
   }
 
@@ -123,8 +132,8 @@ public record Type(Kind kind, int precision, int scale) {
       case I32 -> Integer.MIN_VALUE;
       case DECIMAL -> 1 - Decimals.power(precision);
       case DATE -> Times.FIRST_DAY;
-      case TIMESTAMP -> Times.FIRST_DAY * Times.DAY_MICROS;
-      case I64, F32, F64, TEXT, BYTES -> Long.MIN_VALUE;
+      case TIMESTAMP, TIMESTAMPTZ -> Times.FIRST_DAY * Times.DAY_MICROS;
+      case I64, F32, F64, NUMERIC, TEXT, BYTES -> Long.MIN_VALUE;
     };
   }
 
@@ -135,8 +144,8 @@ public record Type(Kind kind, int precision, int scale) {
       case I32 -> Integer.MAX_VALUE;
       case DECIMAL -> Decimals.power(precision) - 1;
       case DATE -> Times.LAST_DAY;
-      case TIMESTAMP -> (Times.LAST_DAY + 1) * Times.DAY_MICROS - 1;
-      case I64, F32, F64, TEXT, BYTES -> Long.MAX_VALUE;
+      case TIMESTAMP, TIMESTAMPTZ -> (Times.LAST_DAY + 1) * Times.DAY_MICROS - 1;
+      case I64, F32, F64, NUMERIC, TEXT, BYTES -> Long.MAX_VALUE;
     };
   }
 
@@ -144,8 +153,13 @@ public record Type(Kind kind, int precision, int scale) {
     return kind == Kind.I32 || kind == Kind.I64;
   }
 
+  /** Whether the values are stored as doubles, which includes NUMERIC. */
   public boolean isFloat() {
     return kind.storage == Storage.DOUBLE;
+  }
+
+  public boolean isTime() {
+    return kind == Kind.DATE || kind == Kind.TIMESTAMP || kind == Kind.TIMESTAMPTZ;
   }
 
   public boolean isNumber() {

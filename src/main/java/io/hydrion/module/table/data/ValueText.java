@@ -1,7 +1,10 @@
 package io.hydrion.module.table.data;
 
 import io.hydrion.util.Bytes;
+import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
+import java.time.ZoneOffset;
+import java.util.Locale;
 import java.util.regex.Pattern;
 
 /** Converts values to and from text, for client input, CSV and TEXT casts. */
@@ -42,22 +45,26 @@ public final class ValueText {
     }
   }
 
-  static long parseLong(Type type, byte[] a, int off, int len) {
+  static boolean isSpace(byte b) {
+    return b == ' ' || (b >= '\t' && b <= '\r');
+  }
+
+  /** Reads a value whose storage is a long. Space around it is ignored. */
+  public static long parseLong(Type type, byte[] a, int off, int len) {
     checkLength(type, a, off, len);
     return switch (type.kind()) {
       case BOOL -> parseBool(a, off, len);
       case I32, I64 -> parseInteger(type, a, off, len);
       case DECIMAL -> Decimals.parse(a, off, len, type);
-      case DATE -> Times.parseDate(a, off, len);
-      case TIMESTAMP -> Times.parseTimestamp(a, off, len);
-      case F32, F64, TEXT, BYTES -> throw new IllegalArgumentException(type.toString());
+      case DATE, TIMESTAMP, TIMESTAMPTZ -> Times.parse(a, off, len, type, TimeSettings.ISO);
+      case F32, F64, NUMERIC, TEXT, BYTES -> throw new IllegalArgumentException(type.toString());
     };
   }
 
   private static long parseBool(byte[] a, int off, int len) {
-    return switch (Bytes.lower(Bytes.string(a, off, Math.min(len, 6)))) {
-      case "true", "t", "1" -> 1;
-      case "false", "f", "0" -> 0;
+    return switch (Bytes.lower(Bytes.string(a, off, len).strip())) {
+      case "true", "t", "yes", "y", "on", "1" -> 1;
+      case "false", "f", "no", "n", "off", "0" -> 0;
       default -> throw unreadable(a, off, len, Type.BOOL);
     };
   }
@@ -68,7 +75,9 @@ public final class ValueText {
       value = Bytes.parseLong(a, off, len);
     } else {
       try {
-        value = Long.parseLong(ZERO_FRACTION.matcher(Bytes.string(a, off, len)).replaceFirst(""));
+        value =
+            Long.parseLong(
+                ZERO_FRACTION.matcher(Bytes.string(a, off, len).strip()).replaceFirst(""));
       } catch (NumberFormatException e) {
         throw unreadable(a, off, len, type);
       }
@@ -79,14 +88,15 @@ public final class ValueText {
     return value;
   }
 
-  static double parseDouble(Type type, byte[] a, int off, int len) {
+  /** Reads a value whose storage is a double. Space around it is ignored. */
+  public static double parseDouble(Type type, byte[] a, int off, int len) {
     checkLength(type, a, off, len);
-    String text = Bytes.string(a, off, len);
+    String text = Bytes.string(a, off, len).strip();
     switch (Bytes.lower(text)) {
       case "nan" -> {
         return Double.NaN;
       }
-      case "inf", "+inf", "infinity" -> {
+      case "inf", "+inf", "infinity", "+infinity" -> {
         return Double.POSITIVE_INFINITY;
       }
       case "-inf", "-infinity" -> {
@@ -129,8 +139,33 @@ public final class ValueText {
                 : format(values.type(), values.longs()[row]));
   }
 
+  /** Writes a float as Java does, with a point, so that a reader of a file infers its type. */
   static String format(Type type, double value) {
-    return type.kind() == Type.Kind.F32 ? Float.toString((float) value) : Double.toString(value);
+    return switch (type.kind()) {
+      case F32 -> Float.toString((float) value);
+      case NUMERIC -> formatSql(type, value);
+      default -> Double.toString(value);
+    };
+  }
+
+  /**
+   * Writes a float as PostgreSQL does: with the fewest digits that identify it, and with an
+   * exponent only if that is below -4 or exceeds the type's precision. A NUMERIC has no exponent.
+   */
+  public static String formatSql(Type type, double value) {
+    boolean isNumeric = type.equals(Type.NUMERIC);
+    if (!Double.isFinite(value)) {
+      return Double.toString(value);
+    } else if (value == 0) {
+      return isNumeric || 1 / value > 0 ? "0" : "-0";
+    }
+    BigDecimal number =
+        new BigDecimal(format(isNumeric ? Type.F64 : type, value)).stripTrailingZeros();
+    int exponent = number.precision() - number.scale() - 1;
+    return isNumeric || (exponent >= -4 && exponent < Decimals.digits(type))
+        ? number.toPlainString()
+        : String.format(
+            Locale.ROOT, "%se%+03d", number.scaleByPowerOfTen(-exponent).toPlainString(), exponent);
   }
 
   public static String format(Type type, long value) {
@@ -139,7 +174,8 @@ public final class ValueText {
       case DECIMAL -> Decimals.format(value, type.scale());
       case DATE -> Times.formatDate(value);
       case TIMESTAMP -> Times.formatTimestamp(value);
-      case I32, I64, F32, F64, TEXT, BYTES -> Long.toString(value);
+      case TIMESTAMPTZ -> Times.formatInstant(value, ZoneOffset.UTC);
+      case I32, I64, F32, F64, NUMERIC, TEXT, BYTES -> Long.toString(value);
     };
   }
 }

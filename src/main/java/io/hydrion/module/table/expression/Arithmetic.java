@@ -6,11 +6,10 @@ import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.data.Vector;
-import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /** Binary arithmetic on operands with the same storage type. */
-final class Arithmetic extends Evaluator {
+public final class Arithmetic extends Evaluator {
   /*
    * The bit width of the largest value on each side determines whether a batch can overflow. If it
    * cannot, the loops need no checks and are vectorised. Otherwise each row is checked, skipping
@@ -43,15 +42,12 @@ final class Arithmetic extends Evaluator {
     boolean[] nulls = eitherNull(a, b, batch.scratch());
     if (type().isFloat()) {
       double[] to = batch.scratch().doubles();
-      if (function == Function.DIVIDE || function == Function.MODULO) {
-        nulls = withZeros(b, nulls, batch);
-      }
-      compute(a.doubles(), b.doubles(), n, to);
+      compute(a.doubles(), b.doubles(), nulls, n, to);
       return Vector.ofDoubles(type(), n, to, nulls);
     }
     long[] to = batch.scratch().longs();
     if (function == Function.QUOTIENT || function == Function.MODULO) {
-      nulls = withZeros(b, nulls, batch);
+
       divide(a.longs(), b.longs(), nulls, n, to);
     } else {
       compute(a.longs(), b.longs(), nulls, n, to);
@@ -59,7 +55,7 @@ final class Arithmetic extends Evaluator {
     return Vector.ofLongs(type(), n, to, nulls);
   }
 
-  private void compute(double[] a, double[] b, int n, double[] to) {
+  private void compute(double[] a, double[] b, boolean @Nullable [] nulls, int n, double[] to) {
     switch (function) {
       case ADD -> {
         for (int i = 0; i < n; i++) {
@@ -83,7 +79,9 @@ final class Arithmetic extends Evaluator {
       }
       default -> {
         for (int i = 0; i < n; i++) {
-          to[i] = a[i] % b[i];
+          boolean isNull = nulls != null && nulls[i];
+          to[i] =
+              isNull ? 0 : function == Function.MODULO ? remainder(a[i], b[i]) : divide(a[i], b[i]);
         }
       }
     }
@@ -149,15 +147,40 @@ final class Arithmetic extends Evaluator {
 
   private void divide(long[] a, long[] b, boolean @Nullable [] nulls, int n, long[] to) {
     for (int i = 0; i < n; i++) {
-      if (nulls != null && nulls[i]) {
-        to[i] = 0;
-      } else if (function == Function.MODULO) {
-        to[i] = a[i] % b[i];
-      } else if (b[i] == -1 && a[i] == Long.MIN_VALUE) {
-        throw outOfRange(a[i], b[i]);
-      } else {
-        to[i] = a[i] / b[i];
-      }
+      boolean isNull = nulls != null && nulls[i];
+      to[i] = isNull ? 0 : function == Function.MODULO ? remainder(a[i], b[i]) : divide(a[i], b[i]);
+    }
+  }
+
+  /** Divides integers, and truncates towards zero. Fails on overflow and for a zero divisor. */
+  public static long divide(long x, long y) {
+    checkDivisor(y == 0);
+    if (y == -1 && x == Long.MIN_VALUE) {
+      throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("%d / -1 is out of range for I64", x);
+    }
+    return x / y;
+  }
+
+  /** Divides floats. Fails for a zero divisor, unless the dividend is NaN. */
+  public static double divide(double x, double y) {
+    checkDivisor(y == 0 && !Double.isNaN(x));
+    return x / y;
+  }
+
+  /** Returns the remainder, which has the sign of the dividend. Fails for a zero divisor. */
+  public static long remainder(long x, long y) {
+    checkDivisor(y == 0);
+    return x % y;
+  }
+
+  private static double remainder(double x, double y) {
+    checkDivisor(y == 0 && !Double.isNaN(x));
+    return x % y;
+  }
+
+  private static void checkDivisor(boolean isZero) {
+    if (isZero) {
+      throw SqlState.DIVISION_BY_ZERO.error("division by zero");
     }
   }
 
@@ -165,29 +188,5 @@ final class Arithmetic extends Evaluator {
     return SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error(
         "%s of %s and %s is out of range for %s",
         function, ValueText.format(left.type(), x), ValueText.format(right.type(), y), type());
-  }
-
-  /** Extends the NULL flags to rows whose divisor is 0. */
-  private static boolean @Nullable [] withZeros(
-      Vector divisor, boolean @Nullable [] nulls, Batch batch) {
-    int n = batch.size();
-    boolean isFloat = divisor.type().isFloat();
-    boolean any = false;
-    for (int i = 0; i < n; i++) {
-      any |= isFloat ? divisor.doubles()[i] == 0 : divisor.longs()[i] == 0;
-    }
-    if (!any) {
-      return nulls;
-    }
-    boolean[] to = batch.scratch().flags();
-    if (nulls == null) {
-      Arrays.fill(to, 0, n, false);
-    } else {
-      System.arraycopy(nulls, 0, to, 0, n);
-    }
-    for (int i = 0; i < n; i++) {
-      to[i] |= isFloat ? divisor.doubles()[i] == 0 : divisor.longs()[i] == 0;
-    }
-    return to;
   }
 }

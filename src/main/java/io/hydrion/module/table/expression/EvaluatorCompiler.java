@@ -39,8 +39,7 @@ final class EvaluatorCompiler {
       case IsNull isNull -> new NullTest(compile(isNull.value()));
       case In in -> InList.of(in);
       case Case choice -> new Choice(choice);
-      case Cast cast ->
-          new Conversion(compile(cast.value()), cast.type(), Casts.OnError.FAIL, false);
+      case Cast cast -> new Conversion(compile(cast.value()), cast.type(), Casts.OnError.FAIL);
       case Call call -> call(call);
       case Expression.RowCall call ->
           call.function()
@@ -66,9 +65,9 @@ final class EvaluatorCompiler {
   private static Evaluator call(Call call) {
     List<Evaluator> arguments = call.arguments().stream().map(EvaluatorCompiler::compile).toList();
     return switch (call.function()) {
-      case ADD, SUBTRACT, MULTIPLY, DIVIDE, QUOTIENT, MODULO ->
+      case ADD, SUBTRACT, MULTIPLY, DIVIDE, CHECKED_DIVIDE, QUOTIENT, MODULO ->
           new Arithmetic(call.function(), call.type(), arguments.get(0), arguments.get(1));
-      case NEGATE, ABS, SIGN, FLOOR, CEIL, ROUND, SQRT, EXP, LN, LOG10, POWER ->
+      case NEGATE, ABS, SIGN, FLOOR, CEIL, ROUND, ROUND_EVEN, SQRT, EXP, LN, LOG10, POWER ->
           new MathCall(call.function(), call.type(), arguments);
       case LOWER,
           UPPER,
@@ -92,8 +91,8 @@ final class EvaluatorCompiler {
       case STRPOS -> new SearchCall(call.function(), call.type(), arguments);
       case REGEXP_MATCHES, REGEXP_FULL_MATCH, REGEXP_EXTRACT, REGEXP_REPLACE ->
           new RegexCall(call.function(), call.type(), arguments);
-      case TRY_CAST -> new Conversion(arguments.getFirst(), call.type(), Casts.OnError.NULL, true);
-      case PARSE -> new Conversion(arguments.getFirst(), call.type(), Casts.OnError.FAIL, true);
+      case TRY_CAST -> new Conversion(arguments.getFirst(), call.type(), Casts.OnError.NULL);
+
       case DATE_TRUNC ->
           new TimeTruncation(TimeTruncation.unit(call.arguments().getFirst()), arguments.getLast());
       case YEAR,
@@ -161,12 +160,12 @@ final class EvaluatorCompiler {
 
   private static final class Conversion extends Evaluator {
     private final Casts.OnError onError;
-    private final boolean isExplicit;
+
     private final Evaluator value;
 
-    Conversion(Evaluator value, Type type, Casts.OnError onError, boolean isExplicit) {
+    Conversion(Evaluator value, Type type, Casts.OnError onError) {
       super(type);
-      this.isExplicit = isExplicit;
+
       this.onError = onError;
       this.value = value;
     }
@@ -182,9 +181,7 @@ final class EvaluatorCompiler {
             .texts()
             .reserve(IntStream.range(0, batch.size()).mapToLong(row -> length(from, row)).sum());
       }
-      return isExplicit
-          ? Casts.parse(from, type(), onError, batch.scratch())
-          : Casts.cast(from, type(), onError, batch.scratch());
+      return Casts.cast(from, type(), onError, batch.scratch());
     }
   }
 

@@ -380,7 +380,7 @@ public final class ExpressionParser {
       type.append(next());
     }
     expect(")");
-    return Expressions.explicitCast(
+    return Expressions.cast(
         value,
         switch (Bytes.upper(type.toString())) {
           case "BOOLEAN" -> Type.BOOL;

@@ -62,7 +62,7 @@ public final class Expressions {
 
   public static Literal literal(BigDecimal value) {
     if (value.scale() < 0 || value.scale() > DIGITS || value.precision() > DIGITS) {
-      return literal(value.doubleValue());
+      return new Literal(Type.NUMERIC, value.doubleValue());
     }
     long unscaled = value.unscaledValue().longValueExact();
     return new Literal(Type.decimal(DIGITS, value.scale()), unscaled);
@@ -243,8 +243,21 @@ public final class Expressions {
     return operand;
   }
 
-  /** Casts an expression to a type. Constants are converted immediately. */
+  /**
+   * Casts an expression to a type. Constants are converted immediately. A cast that depends on the
+   * time zone is refused: {@link SqlCasts} has those.
+   */
   public static Expression cast(Expression value, Type type) {
+    if (value.type().equals(Type.TIMESTAMPTZ) != type.equals(Type.TIMESTAMPTZ)
+        && !isNullLiteral(value)) {
+      throw TableException.invalid(
+          "%s can't be converted to %s here: use CAST", value.type(), type);
+    }
+    return convert(value, type);
+  }
+
+  /** Casts an expression as {@link Casts} does, for which the time zone is UTC. */
+  static Expression convert(Expression value, Type type) {
     if (value.type().equals(type)) {
       return value;
     }
@@ -255,21 +268,10 @@ public final class Expressions {
       return new Literal(
           type, Casts.cast(vector(constant), type, Casts.OnError.FAIL, new Scratch()).get(0));
     }
-    return new Cast(value, type);
-  }
-
-  /**
-   * Builds an explicit CAST, which parses text leniently. Implicit casts must stay strict, or
-   * {@code id = '1.5'} would round the string to an integer.
-   */
-  public static Expression explicitCast(Expression value, Type type) {
-    if (!value.type().equals(Type.TEXT) || type.storage() == Type.Storage.BYTES) {
-      return cast(value, type);
+    if (value instanceof Cast inner && inner.type().equals(Type.NUMERIC) && type.equals(Type.F64)) {
+      return convert(inner.value(), type); // both types have the same values
     }
-    return value instanceof Literal constant
-        ? new Literal(
-            type, Casts.parse(vector(constant), type, Casts.OnError.FAIL, new Scratch()).get(0))
-        : call(Function.PARSE, type, List.of(value));
+    return new Cast(value, type);
   }
 
   private static Vector vector(Literal constant) {
@@ -309,8 +311,8 @@ public final class Expressions {
     if (isConstantA && a.kind() == Kind.TEXT) {
       return b;
     }
-    if (isTime(a) && isTime(b)) {
-      return Type.TIMESTAMP;
+    if (a.isTime() && b.isTime()) {
+      return a.equals(Type.DATE) || b.equals(Type.TIMESTAMPTZ) ? b : a;
     }
     if (a.storage() == Type.Storage.BYTES && b.storage() == Type.Storage.BYTES) {
       return Type.BYTES;
@@ -324,13 +326,18 @@ public final class Expressions {
 
   private static Type commonNumber(Type a, Type b) {
     if (a.isFloat() || b.isFloat()) {
-      return Type.F64;
+      return isBinaryFloat(a) || isBinaryFloat(b) ? Type.F64 : Type.NUMERIC;
     }
     return a.isInteger() && b.isInteger()
         ? Type.I64
         : Type.decimal(DIGITS, Math.max(a.scale(), b.scale()));
   }
 
+  private static boolean isBinaryFloat(Type type) {
+    return type.equals(Type.F32) || type.equals(Type.F64);
+  }
+
+  /** Whether a type has calendar fields. A TIMESTAMPTZ has none until it is given a zone. */
   private static boolean isTime(Type type) {
     return type.kind() == Kind.DATE || type.kind() == Kind.TIMESTAMP;
   }
@@ -344,22 +351,28 @@ public final class Expressions {
     return switch (function) {
       case ADD, SUBTRACT, MODULO -> sum(function, checked(function, a, 2));
       case MULTIPLY -> product(checked(function, a, 2));
-      case DIVIDE, POWER -> call(function, Type.F64, casted(checked(function, a, 2), Type.F64));
+      case DIVIDE, CHECKED_DIVIDE -> division(checked(function, a, 2));
+      case POWER -> inDoubles(function, checked(function, a, 2), floatType(a));
       case QUOTIENT -> {
         boolean whole = checked(function, a, 2).stream().allMatch(e -> e.type().isInteger());
         yield call(function, Type.I64, whole ? a : refuse(function, a));
       }
       case NEGATE, ABS -> {
         Type type = number(function, checked(function, a, 1).getFirst());
-        yield call(function, widened(type), a);
+        yield call(function, type.isFloat() ? type : widened(type), a);
       }
       case SIGN, FLOOR, CEIL -> {
         Type type = widened(number(function, checked(function, a, 1).getFirst()));
         yield call(function, type.kind() == Kind.DECIMAL ? Type.decimal(DIGITS, 0) : type, a);
       }
-      case ROUND -> round(a.size() == 1 ? List.of(a.getFirst(), literal(0)) : a);
-      case SQRT, EXP, LN, LOG10 ->
-          call(function, Type.F64, casted(checked(function, a, 1), Type.F64));
+      case ROUND ->
+          a.size() != 1
+              ? round(a)
+              : isBinaryFloat(a.getFirst().type())
+                  ? call(Function.ROUND_EVEN, a)
+                  : round(List.of(a.getFirst(), literal(0)));
+      case ROUND_EVEN -> inDoubles(function, checked(function, a, 1), Type.F64);
+      case SQRT, EXP, LN, LOG10 -> inDoubles(function, checked(function, a, 1), floatType(a));
       case TRIM, LTRIM, RTRIM ->
           call(
               function,
@@ -404,7 +417,7 @@ public final class Expressions {
               Type.TEXT);
       case REGEXP_REPLACE ->
           regex(function, Type.TEXT, a, Type.TEXT, Type.TEXT, Type.TEXT, Type.TEXT);
-      case TRY_CAST, PARSE -> throw TableException.invalid("%s is a function of SQL", function);
+      case TRY_CAST -> throw TableException.invalid("%s is a function of SQL", function);
       case STRPOS -> call(function, Type.I64, texts(function, a, 2));
       case CONTAINS, STARTS_WITH, ENDS_WITH, LIKE ->
           call(function, Type.BOOL, texts(function, a, 2));
@@ -485,14 +498,55 @@ public final class Expressions {
     number(function, a.get(0));
     number(function, a.get(1));
     Type type = commonNumber(left, right);
-    return call(function, type, casted(a, type));
+    return type.isFloat()
+        ? inDoubles(function, a, operatorType(a))
+        : call(function, type, casted(a, type));
+  }
+
+  /** Computes a function of F64 values, and converts its result. */
+  private static Expression inDoubles(Function function, List<Expression> a, Type type) {
+    return cast(call(function, Type.F64, casted(a, Type.F64)), type);
+  }
+
+  /**
+   * Returns the type of an inexact result: NUMERIC if it comes from decimals, and otherwise F64.
+   */
+  private static Type floatType(List<Expression> a) {
+    List<Type> types = a.stream().map(Expression::type).toList();
+    return types.stream().allMatch(Type::isInteger)
+            || types.stream().anyMatch(Expressions::isBinaryFloat)
+        ? Type.F64
+        : Type.NUMERIC;
+  }
+
+  private static Type operatorType(List<Expression> a) {
+    return a.stream().allMatch(e -> e.type().equals(Type.F32)) ? Type.F32 : floatType(a);
+  }
+
+  private static Expression division(List<Expression> a) {
+    int scale = Math.max(a.get(0).type().scale(), a.get(1).type().scale());
+    List<Expression> operands = new ArrayList<>(casted(a, Type.F64));
+    if (scale > 0 && a.stream().noneMatch(e -> e.type().isFloat())) {
+      // Decimals are divided as whole numbers. Otherwise 0.3 / 0.1 would be less than 3.
+      operands.replaceAll(
+          e ->
+              call(
+                  Function.ROUND_EVEN, call(Function.MULTIPLY, e, literal(Decimals.power(scale)))));
+    }
+    Expression divisor = Rewriter.fold(operands.getLast());
+    boolean cannotFail =
+        divisor instanceof Literal constant && constant.value() instanceof Double by && by != 0;
+    return inDoubles(
+        cannotFail ? Function.DIVIDE : Function.CHECKED_DIVIDE,
+        List.of(operands.getFirst(), divisor),
+        operatorType(a));
   }
 
   private static Expression product(List<Expression> a) {
     Type left = number(Function.MULTIPLY, a.get(0));
     Type right = number(Function.MULTIPLY, a.get(1));
     if (left.isFloat() || right.isFloat()) {
-      return call(Function.MULTIPLY, Type.F64, casted(a, Type.F64));
+      return inDoubles(Function.MULTIPLY, a, operatorType(a));
     }
     if (left.isInteger() && right.isInteger()) {
       return call(Function.MULTIPLY, Type.I64, a);
@@ -531,7 +585,7 @@ public final class Expressions {
   private static Type widened(Type type) {
     return type.isInteger()
         ? Type.I64
-        : type.isFloat() ? Type.F64 : Type.decimal(DIGITS, type.scale());
+        : type.isFloat() ? commonNumber(type, type) : Type.decimal(DIGITS, type.scale());
   }
 
   private static Type number(Function function, Expression argument) {

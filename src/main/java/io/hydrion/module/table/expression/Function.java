@@ -2,16 +2,18 @@ package io.hydrion.module.table.expression;
 
 /**
  * The scalar functions. All but {@link #CONCAT} are NULL when an argument is. Integers are computed
- * as I64, floating-point numbers as F64, decimals with 18 digits; overflow is an error, and
- * division by zero is NULL.
+ * as I64, floating-point numbers as F64, decimals with 18 digits; overflow and division by zero are
+ * errors.
  */
 public enum Function {
   ADD,
   SUBTRACT,
   /** Multiplication. For decimals, the result's scale is the sum of the operands' scales. */
   MULTIPLY,
-  /** Floating-point division. The result is always F64. */
+  /** Floating-point division by a constant that is not zero, which cannot fail. */
   DIVIDE,
+  /** Floating-point division by any other divisor. */
+  CHECKED_DIVIDE,
   /** Integer division, truncating towards zero. */
   QUOTIENT,
   MODULO,
@@ -26,6 +28,8 @@ public enum Function {
    * tens, hundreds and so on.
    */
   ROUND,
+  /** Rounds an F64 to a whole number, and halves to the even one. */
+  ROUND_EVEN,
   SQRT,
   EXP,
   LN,
@@ -83,11 +87,7 @@ public enum Function {
   REGEXP_REPLACE,
   /** Casts the argument to the call's result type, giving NULL instead of an error. */
   TRY_CAST,
-  /**
-   * An explicit CAST of a string to the call's result type, which parses leniently; see {@link
-   * Casts#parse}.
-   */
-  PARSE,
+
   /** The 1-based position of the second string in the first, or 0. */
   STRPOS,
   /**

@@ -25,6 +25,9 @@ final class JsonFunctions {
   private static final Pattern STEP =
       Pattern.compile("\\.([^.\\[\"*]++)|\\.\"([^\"]*+)\"|\\[(0|[1-9]\\d*+)]");
 
+  /** A step into an object by a name, or into an array by an index. */
+  private record Step(String key, boolean isName, boolean isIndex) {}
+
   private JsonFunctions() {}
 
   static boolean isValid(String json) {
@@ -43,9 +46,18 @@ final class JsonFunctions {
    *     null
    */
   static @Nullable String extract(String json, String path, boolean unquotes) {
+    return extract(json, steps(path), unquotes);
+  }
+
+  /** Returns a member of an object, whatever its name looks like, or null if there is none. */
+  static @Nullable String member(String json, String name, boolean unquotes) {
+    return extract(json, List.of(new Step(name, true, false)), unquotes);
+  }
+
+  private static @Nullable String extract(String json, List<Step> steps, boolean unquotes) {
     try (JsonParser parser = FACTORY.createParser(json.toCharArray())) {
       boolean isFound = parser.nextToken() != null;
-      for (String step : steps(path)) {
+      for (Step step : steps) {
         isFound = isFound && enter(parser, step);
       }
       if (!isFound || (unquotes && parser.hasToken(JsonToken.VALUE_NULL))) {
@@ -63,32 +75,33 @@ final class JsonFunctions {
     }
   }
 
-  private static List<String> steps(String path) {
+  private static List<Step> steps(String path) {
     if (!path.equals("$") && !path.startsWith("$.") && !path.startsWith("$[")) {
-      return List.of(path);
+      return List.of(new Step(path, true, true));
     }
-    List<String> steps = new ArrayList<>();
+    List<Step> steps = new ArrayList<>();
     Matcher step = STEP.matcher(path);
     for (int at = 1; at < path.length(); at = step.end()) {
       if (!step.region(at, path.length()).lookingAt()) {
         throw TableException.invalid(
             "a JSON path has only names and indexes, as in $.items[0].name");
       }
-      steps.add(step.group(step.start(1) >= 0 ? 1 : step.start(2) >= 0 ? 2 : 3));
+      int group = step.start(1) >= 0 ? 1 : step.start(2) >= 0 ? 2 : 3;
+      steps.add(new Step(step.group(group), group < 3, group == 3));
     }
     return steps;
   }
 
   /** Moves from the start of a value to its member or element, and returns whether that exists. */
-  private static boolean enter(JsonParser parser, String step) throws IOException {
+  private static boolean enter(JsonParser parser, Step step) throws IOException {
     boolean isArray = parser.hasToken(JsonToken.START_ARRAY);
-    if (!parser.currentToken().isStructStart()) {
+    if (!parser.currentToken().isStructStart() || !(isArray ? step.isIndex : step.isName)) {
       return false;
-    } else if (isArray && step.startsWith("-")) {
+    } else if (isArray && step.key.startsWith("-")) {
       throw SqlState.FEATURE_NOT_SUPPORTED.error("an index of a JSON array can't be negative");
     }
     for (int index = 0; !parser.nextValue().isStructEnd(); index++) {
-      if (step.equals(isArray ? Integer.toString(index) : parser.currentName())) {
+      if (step.key.equals(isArray ? Integer.toString(index) : parser.currentName())) {
         return true;
       }
       parser.skipChildren();

@@ -2,7 +2,9 @@ package io.hydrion.module.table.expression;
 
 import io.hydrion.module.table.data.Decimals;
 import io.hydrion.module.table.data.SqlState;
+import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.data.Vector;
 import java.math.BigDecimal;
 import java.math.RoundingMode;
@@ -28,7 +30,7 @@ final class MathCall extends Evaluator {
     if (a.type().isFloat()) {
       double[] to = batch.scratch().doubles();
       for (int i = 0; i < n; i++) {
-        to[i] = compute(a.doubles()[i], b, i);
+        to[i] = nulls != null && nulls[i] ? 0 : compute(a.doubles()[i], b, i);
       }
       return Vector.ofDoubles(type(), n, to, nulls);
     }
@@ -48,12 +50,26 @@ final class MathCall extends Evaluator {
       case FLOOR -> Math.floor(value);
       case CEIL -> Math.ceil(value);
       case ROUND -> round(value, (int) second.longs()[row]);
-      case SQRT -> Math.sqrt(value);
+      case ROUND_EVEN -> Math.rint(value);
+      case SQRT -> Math.sqrt(defined(value, value < 0));
       case EXP -> Math.exp(value);
-      case LN -> Math.log(value);
-      case LOG10 -> Math.log10(value);
-      default -> Math.pow(value, second.doubles()[row]);
+      case LN -> Math.log(defined(value, value <= 0));
+      case LOG10 -> Math.log10(defined(value, value <= 0));
+      default -> power(value, second.doubles()[row]);
     };
+  }
+
+  private double power(double base, double exponent) {
+    boolean isUndefined = (base == 0 && exponent < 0) || (base < 0 && Math.abs(exponent % 1) > 0);
+    return base == 1 ? 1 : Math.pow(defined(base, isUndefined), exponent);
+  }
+
+  private double defined(double value, boolean isUndefined) {
+    if (isUndefined) {
+      throw TableException.value(
+          "%s is not defined for %s", function, ValueText.formatSql(Type.F64, value));
+    }
+    return value;
   }
 
   private static double round(double value, int digits) {

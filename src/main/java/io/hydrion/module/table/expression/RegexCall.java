@@ -5,6 +5,7 @@ import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
@@ -39,6 +40,12 @@ final class RegexCall extends Evaluator {
    */
   private static final Pattern MAY_NOT_FOLD =
       Pattern.compile("\\\\x\\{|[\\x{1c80}-\\x{1c88}]|-(\\\\[EQ]?)*[^\\x00-\\x{1c7f}]");
+
+  private static final Pattern LAZY = Pattern.compile("(^|[^\\\\])[*+?}]\\?");
+
+  /** Finds an alternative or two quantifiers, whose greediness PostgreSQL does not keep apart. */
+  private static final Pattern QUANTIFIERS =
+      Pattern.compile("(?s)\\||([*+}]|[^(*+?}]\\?).*([*+}]|[^(*+?}]\\?)");
 
   private record Compiled(String text, String options, Pattern pattern, int size) {}
 
@@ -113,7 +120,17 @@ final class RegexCall extends Evaluator {
       return last;
     }
     int size = size(text);
-    int flags = 0;
+    // The functions that PostgreSQL has follow its rules, and the others those of RE2.
+    boolean isPosix = function == Function.REGEXP_MATCHES || function == Function.REGEXP_REPLACE;
+    int flags = isPosix ? Pattern.DOTALL : 0;
+    if (function == Function.REGEXP_REPLACE) {
+      boolean isLazy = LAZY.matcher(text).find();
+      if (isLazy && QUANTIFIERS.matcher(text).find()) {
+        throw SqlState.FEATURE_NOT_SUPPORTED.error(
+            "REGEXP_REPLACE can't combine a non-greedy quantifier with | or another quantifier");
+      }
+      flags |= isLazy ? 0 : Pattern.LONGEST_MATCH;
+    }
     for (int i = 0; i < options.length(); i++) {
       char option = options.charAt(i);
       if (option == 'i' || option == 's') {
@@ -129,11 +146,47 @@ final class RegexCall extends Evaluator {
     }
     scratch.spend((long) COMPILE_STEPS * size);
     try {
-      last = new Compiled(text, options, Pattern.compile(text, flags), size);
+      last =
+          new Compiled(
+              text, options, Pattern.compile(isPosix ? fromPosix(text) : text, flags), size);
     } catch (PatternSyntaxException e) {
       throw TableException.invalid("invalid regular expression: %s", e.getDescription());
     }
     return last;
+  }
+
+  /**
+   * Rewrites the classes that include all letters in PostgreSQL, but only those of ASCII in RE2.
+   */
+  private static String fromPosix(String pattern) {
+    StringBuilder rewritten = new StringBuilder();
+    boolean isInBrackets = false;
+    for (int at = 0; at < pattern.length(); ) {
+      int length =
+          pattern.charAt(at) == '\\'
+              ? 2
+              : isInBrackets && pattern.startsWith("[:", at)
+                  ? pattern.indexOf(":]", at + 1) + 2 - at
+                  : 1;
+      String part = pattern.substring(at, Math.clamp(at + length, at + 1, pattern.length()));
+      at += part.length();
+      if (part.equals("\\b") || part.equals("\\B") || (part.equals("\\W") && isInBrackets)) {
+        throw SqlState.FEATURE_NOT_SUPPORTED.error(
+            "%s has another meaning in PostgreSQL: use REGEXP_EXTRACT or REGEXP_FULL_MATCH", part);
+      }
+      rewritten.append(
+          switch (part) {
+            case "\\w", "[:word:]" -> isInBrackets ? "\\pL\\d_" : "[\\pL\\d_]";
+            case "\\W" -> "[^\\pL\\d_]";
+            case "[:alpha:]" -> "\\pL";
+            case "[:alnum:]" -> "\\pL\\d";
+            case "[:upper:]" -> "\\p{Lu}";
+            case "[:lower:]" -> "\\p{Ll}";
+            default -> part;
+          });
+      isInBrackets = part.equals("[") || (isInBrackets && !part.equals("]"));
+    }
+    return rewritten.toString();
   }
 
   /**
@@ -174,21 +227,19 @@ final class RegexCall extends Evaluator {
     int start = to.view().pool().start(to.size());
     to.appendValue(Bytes.EMPTY);
     int copied = 0;
-    int previousEnd = -1;
+
     int from = 0;
     while (from <= text.length() && matcher.find(from)) {
       from = matcher.end();
       if (matcher.start() == from) {
         from += from < text.length() ? Character.charCount(text.codePointAt(from)) : 1;
       }
-      // Skip an empty regex match that directly follows the previous match.
-      if (matcher.end() > previousEnd) {
-        write(text, copied, matcher.start(), start, to);
-        scratch.spend(by.length());
-        expand(by, text, matcher, start, to);
-        copied = matcher.end();
-        previousEnd = copied;
-      }
+
+      write(text, copied, matcher.start(), start, to);
+      scratch.spend(by.length());
+      expand(by, text, matcher, start, to);
+      copied = matcher.end();
+
       if (!isGlobal) {
         break;
       }

@@ -150,7 +150,9 @@ public final class Rewriter {
         && c.left() instanceof Cast cast
         && c.right() instanceof Literal constant) {
       Literal back = castBack(constant, cast);
-      return back == null ? c : new Compare(c.comparison(), cast.value(), back);
+      return back == null
+          ? c
+          : normalizeComparison(new Compare(c.comparison(), cast.value(), back));
     }
     if (e instanceof In in && in.value() instanceof Cast cast) {
       List<Literal> list = new ArrayList<>();
@@ -176,8 +178,8 @@ public final class Rewriter {
       return null;
     }
     try {
-      Literal back = (Literal) Expressions.cast(constant, type);
-      return Expressions.cast(back, constant.type()).equals(constant) ? back : null;
+      Literal back = (Literal) Expressions.convert(constant, type);
+      return Expressions.convert(back, constant.type()).equals(constant) ? back : null;
     } catch (TableException outOfRange) {
       return null;
     }

@@ -8,6 +8,7 @@ import static io.hydrion.module.table.data.Type.TEXT;
 import static io.hydrion.module.table.data.Type.TIMESTAMP;
 
 import io.hydrion.module.table.data.DatePattern;
+import io.hydrion.module.table.data.ParsedTime;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Times;
@@ -17,12 +18,11 @@ import io.hydrion.util.text.Printable;
 import java.math.BigInteger;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
-import java.text.BreakIterator;
 import java.time.LocalDate;
+import java.time.ZoneOffset;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.DoubleUnaryOperator;
@@ -30,7 +30,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The registry of {@link RowFunction}s. Adding an entry makes a function available in SQL and in
- * the stages of TABLE.QUERY. Names and results follow DuckDB.
+ * the stages of TABLE.QUERY. Where PostgreSQL has the function, the result is the same. The others
+ * follow DuckDB.
  */
 public final class RowFunctions {
   private static final long SECOND_MICROS = 1_000_000;
@@ -61,13 +62,25 @@ public final class RowFunctions {
           row("LPAD", TEXT, a -> pad(a.text(0), a.integer(1), a.text(2), true), TEXT, I64, TEXT),
           row("RPAD", TEXT, a -> pad(a.text(0), a.integer(1), a.text(2), false), TEXT, I64, TEXT),
           row("REPEAT", TEXT, a -> repeat(a.text(0), a.integer(1)), TEXT, I64),
-          row("REVERSE", TEXT, a -> reverse(a.text(0)), TEXT),
+          row("REVERSE", TEXT, a -> new StringBuilder(a.text(0)).reverse().toString(), TEXT),
           row("TRANSLATE", TEXT, a -> translate(a.text(0), a.text(1), a.text(2)), TEXT, TEXT, TEXT),
           row("ASCII", I64, a -> (long) (a.text(0) + '\0').codePointAt(0), TEXT),
           row("CHR", TEXT, a -> character(a.integer(0)), I64),
           row("MD5", TEXT, a -> digest("MD5", a.bytes(0)), TEXT),
           row("SHA256", TEXT, a -> digest("SHA-256", a.bytes(0)), TEXT),
           row("JSON_VALID", BOOL, a -> JsonFunctions.isValid(a.text(0)), TEXT),
+          row(
+              "$JSON_MEMBER",
+              TEXT,
+              a -> JsonFunctions.member(a.text(0), a.text(1), false),
+              TEXT,
+              TEXT),
+          row(
+              "$JSON_MEMBER_STRING",
+              TEXT,
+              a -> JsonFunctions.member(a.text(0), a.text(1), true),
+              TEXT,
+              TEXT),
           row(
               "JSON_EXTRACT",
               TEXT,
@@ -88,7 +101,7 @@ public final class RowFunctions {
           row("TRY_STRPTIME", TIMESTAMP, RowFunctions::tryStrptime, TEXT, TEXT),
           row("MAKE_DATE", DATE, RowFunctions::date, I64, I64, I64),
           row("MAKE_TIMESTAMP", TIMESTAMP, RowFunctions::timestamp, I64, I64, I64, I64, I64, F64),
-          row("TO_TIMESTAMP", TIMESTAMP, a -> fromEpoch(a.number(0)), F64));
+          row("TO_TIMESTAMP", Type.TIMESTAMPTZ, a -> fromEpoch(a.number(0)), F64));
 
   private RowFunctions() {}
 
@@ -143,7 +156,7 @@ public final class RowFunctions {
       return text.substring(0, text.offsetByCodePoints(0, wanted));
     }
     if (filler.isEmpty()) {
-      throw TableException.value("a text can't be padded with an empty string");
+      return text;
     }
     String fill = filler.repeat(missing / filler.codePointCount(0, filler.length()) + 1);
     fill = fill.substring(0, fill.offsetByCodePoints(0, missing));
@@ -154,20 +167,6 @@ public final class RowFunctions {
     int count = Math.clamp(times, 0, Integer.MAX_VALUE);
     RowFunction.checkLength((long) count * text.length());
     return text.repeat(count);
-  }
-
-  /** Reverses a string by grapheme, so that a combining accent stays with its letter. */
-  private static String reverse(String text) {
-    if (text.chars().allMatch(c -> c < 0x80)) {
-      return new StringBuilder(text).reverse().toString();
-    }
-    BreakIterator graphemes = BreakIterator.getCharacterInstance(Locale.ROOT);
-    graphemes.setText(text);
-    StringBuilder reversed = new StringBuilder();
-    for (int end = graphemes.last(); end > 0; end = graphemes.current()) {
-      reversed.append(text, graphemes.previous(), end);
-    }
-    return reversed.toString();
   }
 
   /**
@@ -209,8 +208,8 @@ public final class RowFunctions {
   // ---- date and time functions
 
   private static @Nullable Long tryStrptime(RowFunction.Row a) {
-    long micros = DatePattern.strptime(a.bytes(0), a.bytes(1));
-    return micros == DatePattern.INVALID ? null : micros;
+    ParsedTime time = DatePattern.strptime(a.bytes(0), a.bytes(1));
+    return time == null ? null : time.as(Type.TIMESTAMPTZ, ZoneOffset.UTC);
   }
 
   private static long strptime(RowFunction.Row a) {
@@ -244,18 +243,11 @@ public final class RowFunctions {
       throw TableException.value("%d:%d:%s is not a time of day", hour, minute, second);
     }
     long micros = (60 * hour + minute) * 60 * SECOND_MICROS + Math.round(second * SECOND_MICROS);
-    return checked(date(a) * Times.DAY_MICROS + micros);
+    return Times.checked(date(a) * Times.DAY_MICROS + micros);
   }
 
   private static long fromEpoch(double seconds) {
-    return checked(
+    return Times.checked(
         Double.isNaN(seconds) ? Long.MAX_VALUE : (long) Math.rint(seconds * SECOND_MICROS));
-  }
-
-  private static long checked(long micros) {
-    if (!TIMESTAMP.holds(micros)) {
-      throw SqlState.DATETIME_FIELD_OVERFLOW.error("the time is out of range for TIMESTAMP");
-    }
-    return micros;
   }
 }

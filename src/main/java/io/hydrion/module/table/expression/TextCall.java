@@ -2,6 +2,7 @@ package io.hydrion.module.table.expression;
 
 import io.hydrion.memory.Heap;
 import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.StringPool;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -127,7 +128,7 @@ final class TextCall extends Evaluator {
     }
   }
 
-  /** Converts case one character at a time, without context-sensitive rules, as DuckDB does. */
+  /** Converts case one character at a time, without context-sensitive rules, as PostgreSQL does. */
   private byte[] changeCase(byte[] a, int off, int len) {
     String text = new String(a, off, len, StandardCharsets.UTF_8);
     if (text.length() == len) { // pure ASCII: the JDK's case conversion is faster
@@ -135,11 +136,7 @@ final class TextCall extends Evaluator {
     }
     StringBuilder changed = new StringBuilder(text.length());
     text.codePoints()
-        .map(
-            c ->
-                function == Function.LOWER
-                    ? Character.toLowerCase(c)
-                    : c == 'ß' ? 'ẞ' : Character.toUpperCase(c))
+        .map(c -> function == Function.LOWER ? Character.toLowerCase(c) : Character.toUpperCase(c))
         .forEach(changed::appendCodePoint);
     return Bytes.utf8(changed.toString());
   }
@@ -161,18 +158,17 @@ final class TextCall extends Evaluator {
     to.append(a, start, Utf8.skip(a, start, off + len, length) - start);
   }
 
-  /**
-   * Implements SPLIT_PART. An empty separator splits the string into characters. A part that does
-   * not exist gives an empty string.
-   */
+  /** Implements SPLIT_PART. A part that does not exist gives an empty string. */
   private static void splitPart(
       byte[] a, int off, int end, byte[] separator, long n, ColumnBuilder to) {
-    long wanted = n;
-    for (int at = off; n < 0 && at <= end; at = partEnd(a, at, end, separator) + separator.length) {
-      wanted += at == off ? 2 : 1;
-      if (separator.length == 0 && Utf8.skip(a, at, end, 1) == end) {
-        break;
-      }
+    if (n == 0) {
+      throw SqlState.INVALID_PARAMETER_VALUE.error("the parts of SPLIT_PART count from 1");
+    }
+    long wanted = n < 0 ? n + 2 : n;
+    for (int at = partEnd(a, off, end, separator);
+        n < 0 && at < end;
+        at = partEnd(a, at + separator.length, end, separator)) {
+      wanted++;
     }
     int start = off;
     for (long part = 1; part < wanted && start < end; part++) {
@@ -182,10 +178,7 @@ final class TextCall extends Evaluator {
   }
 
   private static int partEnd(byte[] a, int start, int end, byte[] separator) {
-    int at =
-        separator.length == 0
-            ? Utf8.skip(a, start, end, 1)
-            : TextSearch.indexOf(a, start, end, separator);
+    int at = separator.length == 0 ? end : TextSearch.indexOf(a, start, end, separator);
     return at < 0 ? end : at;
   }
 

@@ -1,5 +1,6 @@
 package io.hydrion.module.table.expression;
 
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.RowFunction.Kernel;
@@ -14,8 +15,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The functions that make a text from any number of values of any type. FORMAT and PRINTF follow
- * DuckDB.
+ * The functions that make a text from any number of values of any type. FORMAT follows PostgreSQL,
+ * and PRINTF follows DuckDB.
  */
 public final class TextFormats {
   private static final String SIZE = "(?<width>\\d{1,4})?,?(?:\\.(?<precision>\\d\\d?))?";
@@ -27,11 +28,7 @@ public final class TextFormats {
               + SIZE
               + "(?<type>[sdixXofeg])|%");
 
-  private static final Pattern FORMAT =
-      Pattern.compile(
-          "(?<escape>\\{\\{|}})|\\{(?<index>\\d{1,4})?(?::(?<flags>[<>]?[+ ]?0?)"
-              + SIZE
-              + "(?<type>[sdxXofeg])?)?}|[{}]");
+  private static final Pattern FORMAT = Pattern.compile("%.?|[^%]++");
 
   private static final Pattern THOUSANDS = Pattern.compile("(?<=\\d)(?=(\\d{3})+$)");
 
@@ -43,14 +40,30 @@ public final class TextFormats {
 
   private TextFormats() {}
 
-  /** Builds {@code FORMAT('{} costs {:.2f}', …)}. */
-  public static Expression format(List<Expression> arguments) {
-    return call("FORMAT", withTemplate(arguments), row -> fill(row, true));
+  /** Builds {@code FORMAT('%s costs %s', …)} from texts. The template must be a constant. */
+  public static Expression format(List<Expression> texts) {
+    if (!(texts.getFirst() instanceof Expression.Literal constant)
+        || !(constant.value() instanceof byte[] template)) {
+      throw SqlState.FEATURE_NOT_SUPPORTED.error("the template of FORMAT must be a constant");
+    }
+    List<Expression> parts = new ArrayList<>(List.of(Expressions.literal("")));
+    int used = 1;
+    for (Matcher part = FORMAT.matcher(new String(template, StandardCharsets.UTF_8));
+        part.find(); ) {
+      if (part.group().equals("%s") && used < texts.size()) {
+        parts.add(texts.get(used++));
+      } else if (part.group().equals("%%") || !part.group().startsWith("%")) {
+        parts.add(Expressions.literal(part.group().replace("%%", "%")));
+      } else {
+        throw TableException.value("FORMAT takes %%s and a value for each: use PRINTF for numbers");
+      }
+    }
+    return Expressions.call(Function.CONCAT, parts);
   }
 
   /** Builds {@code PRINTF('%s costs %.2f', …)}. */
   public static Expression printf(List<Expression> arguments) {
-    return call("PRINTF", withTemplate(arguments), row -> fill(row, false));
+    return call("PRINTF", withTemplate(arguments), TextFormats::fill);
   }
 
   /**
@@ -89,8 +102,8 @@ public final class TextFormats {
         .call(arguments);
   }
 
-  private static String fill(Row row, boolean hasBraces) {
-    Matcher found = (hasBraces ? FORMAT : PRINTF).matcher(row.text(0));
+  private static String fill(Row row) {
+    Matcher found = PRINTF.matcher(row.text(0));
     StringBuilder text = new StringBuilder();
     int used = 0;
     while (found.find()) {
@@ -102,18 +115,15 @@ public final class TextFormats {
       if (++used > PLACEHOLDERS_MAX) {
         throw TableException.value("a format has at most %d placeholders", PLACEHOLDERS_MAX);
       }
-      int index =
-          found.group("index") == null ? used : number(found, "index", 0) + (hasBraces ? 1 : 0);
+      int index = found.group("index") == null ? used : number(found, "index", 0);
       if (found.group().length() == 1 || index < 1 || index >= row.size()) {
         throw TableException.value(
             "placeholder %d of the format is invalid, or has no value", used);
       }
-      text.append(padded(found, convert(found, row, index), row.type(index).isNumber(), hasBraces));
+      text.append(padded(found, convert(found, row, index), row.type(index).isNumber()));
       RowFunction.checkLength(text.length());
     }
-    if (hasBraces && used == 0 && row.size() > 1) {
-      throw TableException.value("the placeholder of FORMAT is {}: use PRINTF for %%s");
-    }
+
     return found.appendTail(text).toString();
   }
 
@@ -121,7 +131,7 @@ public final class TextFormats {
     Type type = row.type(index);
     String plain = new String(row.formatted(index), StandardCharsets.UTF_8);
     boolean hasDigits = type.isNumber() && spec.group("precision") != null;
-    char letter = Objects.requireNonNullElse(spec.group("type"), hasDigits ? "g" : "s").charAt(0);
+    char letter = spec.group("type").charAt(0);
     if (letter == 's') {
       int length =
           Math.min(
@@ -137,9 +147,7 @@ public final class TextFormats {
       long value = row.integer(index);
       int radix = letter == 'o' ? 8 : letter == 'x' || letter == 'X' ? 16 : 10;
       String digits =
-          radix != 10 && spec.group().startsWith("%")
-              ? Long.toUnsignedString(value, radix)
-              : Long.toString(value, radix);
+          radix != 10 ? Long.toUnsignedString(value, radix) : Long.toString(value, radix);
       return letter == 'X' ? Bytes.upper(digits) : digits;
     }
     throw TableException.value("%s can't format a value of type %s", spec.group(), type);
@@ -162,7 +170,7 @@ public final class TextFormats {
   }
 
   /** Applies the sign, the separators of thousands and the width. */
-  private static String padded(Matcher spec, String value, boolean isNumber, boolean hasBraces) {
+  private static String padded(Matcher spec, String value, boolean isNumber) {
     String flags = Objects.requireNonNullElse(spec.group("flags"), "");
     String sign = "";
     String body = value;
@@ -178,9 +186,7 @@ public final class TextFormats {
     int missing =
         Math.max(
             0, number(spec, "width", 0) - sign.length() - body.codePointCount(0, body.length()));
-    if (flags.contains("-")
-        || flags.contains("<")
-        || (hasBraces && !isNumber && !flags.contains(">"))) {
+    if (flags.contains("-")) {
       return sign + body + " ".repeat(missing);
     }
     return isNumber && flags.contains("0")

@@ -65,7 +65,7 @@ final class TimeFormats {
       case 'S' -> digits(time.getSecond(), 2);
       case 'g' -> digits(time.get(ChronoField.MILLI_OF_SECOND), 3);
       case 'f' -> digits(time.get(ChronoField.MICRO_OF_SECOND), 6);
-      case 'z' -> "+00";
+
       case 'x', 'F' -> strftime(time, "%Y-%m-%d");
       case 'X', 'T' -> strftime(time, "%H:%M:%S");
       case 'c' -> strftime(time, "%x %X");

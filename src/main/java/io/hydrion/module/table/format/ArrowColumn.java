@@ -3,6 +3,7 @@ package io.hydrion.module.table.format;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
+import java.nio.ByteBuffer;
 import org.apache.arrow.flatbuf.Date;
 import org.apache.arrow.flatbuf.DateUnit;
 import org.apache.arrow.flatbuf.Decimal;
@@ -95,8 +96,13 @@ final class ArrowColumn {
         divisor = days ? 1 : 86_400_000;
       }
       case org.apache.arrow.flatbuf.Type.Timestamp -> {
-        int unit = ((Timestamp) field.type(new Timestamp())).unit();
-        set(Type.TIMESTAMP, Layout.INTEGERS, 8);
+        Timestamp timestamp = (Timestamp) field.type(new Timestamp());
+        int unit = timestamp.unit();
+        ByteBuffer zone = timestamp.timezoneAsByteBuffer();
+        set(
+            zone != null && zone.hasRemaining() ? Type.TIMESTAMPTZ : Type.TIMESTAMP,
+            Layout.INTEGERS,
+            8);
         factor = unit == TimeUnit.SECOND ? 1_000_000 : unit == TimeUnit.MILLISECOND ? 1000 : 1;
         divisor = unit == TimeUnit.NANOSECOND ? 1000 : 1;
       }

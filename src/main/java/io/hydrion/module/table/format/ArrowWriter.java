@@ -98,10 +98,10 @@ public final class ArrowWriter {
     return switch (type.kind()) {
       case BOOL -> org.apache.arrow.flatbuf.Type.Bool;
       case I32, I64 -> org.apache.arrow.flatbuf.Type.Int;
-      case F32, F64 -> org.apache.arrow.flatbuf.Type.FloatingPoint;
+      case F32, F64, NUMERIC -> org.apache.arrow.flatbuf.Type.FloatingPoint;
       case DECIMAL -> org.apache.arrow.flatbuf.Type.Decimal;
       case DATE -> org.apache.arrow.flatbuf.Type.Date;
-      case TIMESTAMP -> org.apache.arrow.flatbuf.Type.Timestamp;
+      case TIMESTAMP, TIMESTAMPTZ -> org.apache.arrow.flatbuf.Type.Timestamp;
       case TEXT -> org.apache.arrow.flatbuf.Type.Utf8;
       case BYTES -> org.apache.arrow.flatbuf.Type.Binary;
     };
@@ -116,10 +116,12 @@ public final class ArrowWriter {
       case I32 -> Int.createInt(builder, Integer.SIZE, true);
       case I64 -> Int.createInt(builder, Long.SIZE, true);
       case F32 -> FloatingPoint.createFloatingPoint(builder, Precision.SINGLE);
-      case F64 -> FloatingPoint.createFloatingPoint(builder, Precision.DOUBLE);
+      case F64, NUMERIC -> FloatingPoint.createFloatingPoint(builder, Precision.DOUBLE);
       case DECIMAL -> Decimal.createDecimal(builder, type.precision(), type.scale(), DECIMAL_BITS);
       case DATE -> Date.createDate(builder, DateUnit.DAY);
       case TIMESTAMP -> Timestamp.createTimestamp(builder, TimeUnit.MICROSECOND, 0);
+      case TIMESTAMPTZ ->
+          Timestamp.createTimestamp(builder, TimeUnit.MICROSECOND, builder.createString("UTC"));
       case TEXT -> {
         Utf8.startUtf8(builder);
         yield Utf8.endUtf8(builder);
@@ -197,7 +199,7 @@ public final class ArrowWriter {
         switch (type.kind()) {
           case BOOL -> allocate((n + 7) / 8);
           case I32, F32, DATE -> allocate(4L * n);
-          case I64, F64, TIMESTAMP -> allocate(8L * n);
+          case I64, F64, NUMERIC, TIMESTAMP, TIMESTAMPTZ -> allocate(8L * n);
           case DECIMAL -> allocate(16L * n);
           case TEXT, BYTES -> allocate(4L * (n + 1));
         };
@@ -210,13 +212,13 @@ public final class ArrowWriter {
       switch (type.kind()) {
         case BOOL -> to.put(i / 8, (byte) (to.get(i / 8) | column.longs()[from + i] << i % 8));
         case I32, DATE -> to.putInt((int) column.longs()[from + i]);
-        case I64, TIMESTAMP -> to.putLong(column.longs()[from + i]);
+        case I64, TIMESTAMP, TIMESTAMPTZ -> to.putLong(column.longs()[from + i]);
         case DECIMAL -> {
           long value = column.longs()[from + i];
           to.putLong(value).putLong(value >> 63);
         }
         case F32 -> to.putFloat((float) column.doubles()[from + i]);
-        case F64 -> to.putDouble(column.doubles()[from + i]);
+        case F64, NUMERIC -> to.putDouble(column.doubles()[from + i]);
         case TEXT, BYTES -> throw new IllegalStateException();
       }
     }

@@ -1,7 +1,7 @@
 package io.hydrion.module.table.format;
 
 import io.hydrion.module.table.data.DatePattern;
-import io.hydrion.module.table.data.Times;
+import io.hydrion.module.table.data.ParsedTime;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Utf8;
 import io.hydrion.util.Bytes;
@@ -49,6 +49,7 @@ final class ColumnProfile {
   private int scale;
   private boolean isDate = true;
   private boolean hasTime;
+  private boolean hasZone;
 
   /**
    * The date formats that match all values so far or, if none does, the last ones to be ruled out.
@@ -102,10 +103,11 @@ final class ColumnProfile {
   private void addDate(CsvScanner.Value value) {
     List<DatePattern> left = new ArrayList<>(2);
     for (DatePattern pattern : patterns) {
-      long micros = value.time(pattern);
-      if (micros != DatePattern.INVALID) {
+      ParsedTime time = value.time(pattern);
+      if (time != null && !time.isRounded()) {
+        hasZone = hasZone || time.zone() != null;
         left.add(pattern);
-        hasTime = hasTime || micros % Times.DAY_MICROS != 0 || value.text().contains(":");
+        hasTime = hasTime || time.micros() != 0 || value.text().contains(":");
       }
     }
     isDate = !left.isEmpty();
@@ -205,7 +207,7 @@ final class ColumnProfile {
     if (!isTyped() || isAmbiguous()) {
       return isUtf8 ? Type.TEXT : Type.BYTES;
     } else if (isDate) {
-      return hasTime ? Type.TIMESTAMP : Type.DATE;
+      return hasZone ? Type.TIMESTAMPTZ : hasTime ? Type.TIMESTAMP : Type.DATE;
     } else if (isBool) {
       return Type.BOOL;
     } else if (isInteger) {

@@ -7,15 +7,16 @@ import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.DatePattern;
+import io.hydrion.module.table.data.ParsedTime;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
-import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Utf8;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.nio.charset.StandardCharsets;
+import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.IdentityHashMap;
@@ -452,11 +453,10 @@ final class CsvReader implements TableFile {
         to.appendNull();
         return;
       }
-      boolean isDate = to.type().equals(Type.DATE);
-      boolean isTime = isDate || to.type().equals(Type.TIMESTAMP);
-      long micros = isTime ? parseTime(value) : DatePattern.INVALID;
-      if (micros != DatePattern.INVALID && (!isDate || micros % Times.DAY_MICROS == 0)) {
-        to.append(isDate ? micros / Times.DAY_MICROS : micros);
+      boolean isTime = to.type().isTime();
+      ParsedTime time = isTime ? parseTime(value) : null;
+      if (time != null && time.fits(to.type())) {
+        to.append(time.as(to.type(), ZoneOffset.UTC));
       } else if (isTime) {
         throw SqlState.INVALID_TEXT_REPRESENTATION.error(
             "'%s' is not a valid %s like %s", value.shown(), to.type(), String.valueOf(pattern));
@@ -469,7 +469,7 @@ final class CsvReader implements TableFile {
      * Parses a date or timestamp. The column's first value determines the format; if that is
      * ambiguous, the remaining values decide.
      */
-    private long parseTime(CsvScanner.Value value) {
+    private @Nullable ParsedTime parseTime(CsvScanner.Value value) {
       if (pattern == null) {
         ColumnProfile profile = profile();
         profile.add(value);

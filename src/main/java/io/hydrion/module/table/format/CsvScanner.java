@@ -4,11 +4,13 @@ import io.hydrion.memory.Budget;
 import io.hydrion.memory.Heap;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.DatePattern;
+import io.hydrion.module.table.data.ParsedTime;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Splits CSV (RFC 4180, with any line ending) into records and fields, reading the file one chunk
@@ -74,7 +76,7 @@ final class CsvScanner implements AutoCloseable {
     }
 
     /** Parses this value as a date or timestamp; see {@link DatePattern#parse}. */
-    long time(DatePattern pattern) {
+    @Nullable ParsedTime time(DatePattern pattern) {
       return pattern.parse(bytes, start, length);
     }
 

@@ -9,14 +9,15 @@ import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.DatePattern;
+import io.hydrion.module.table.data.ParsedTime;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
-import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Utf8;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
+import java.time.ZoneOffset;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -111,13 +112,14 @@ public final class FieldRows {
       return;
     }
     bytes += value.length();
-    boolean isDate = type.equals(Type.DATE);
-    long micros =
-        isDate || type.equals(Type.TIMESTAMP) ? value.time(DatePattern.ISO) : DatePattern.INVALID;
-    if (micros != DatePattern.INVALID && (!isDate || micros % Times.DAY_MICROS == 0)) {
-      target.append(isDate ? micros / Times.DAY_MICROS : micros);
-    } else {
+    ParsedTime time = type.isTime() ? value.time(DatePattern.ISO) : null;
+    if (time == null) {
       ValueText.append(target, value.bytes(), value.start(), value.length());
+    } else if (time.fits(type)) {
+      target.append(time.as(type, ZoneOffset.UTC));
+    } else {
+      throw SqlState.INVALID_TEXT_REPRESENTATION.error(
+          "'%s' is not a valid %s", value.shown(), type);
     }
   }
 

@@ -75,10 +75,11 @@ final class ParquetColumn {
     } else if (logical instanceof LogicalType.DateType && stored.isInteger()) {
       return scaled(Type.DATE, 1, 1);
     } else if (logical instanceof LogicalType.TimestampType of && stored.isInteger()) {
+      Type type = of.isAdjustedToUTC() ? Type.TIMESTAMPTZ : Type.TIMESTAMP;
       return switch (of.unit()) {
-        case MILLIS -> scaled(Type.TIMESTAMP, 1000, 1);
-        case MICROS -> scaled(Type.TIMESTAMP, 1, 1);
-        case NANOS -> scaled(Type.TIMESTAMP, 1, 1000);
+        case MILLIS -> scaled(type, 1000, 1);
+        case MICROS -> scaled(type, 1, 1);
+        case NANOS -> scaled(type, 1, 1000);
       };
     } else if (isBytes
         && (logical instanceof LogicalType.StringType

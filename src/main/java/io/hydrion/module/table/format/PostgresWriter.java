@@ -8,12 +8,16 @@ import io.hydrion.module.table.cpu.Result;
 import io.hydrion.module.table.data.Decimals;
 import io.hydrion.module.table.data.StringPool;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.TimeZones;
 import io.hydrion.module.table.data.Times;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.util.Bytes;
 import java.math.BigDecimal;
 import java.nio.ByteBuffer;
 import java.time.LocalDate;
+import java.time.ZoneId;
 import java.util.HexFormat;
 import java.util.List;
 
@@ -39,22 +43,25 @@ public final class PostgresWriter implements AutoCloseable {
 
   private final boolean[] isBinary;
   private final Budget budget;
+  private final ZoneId zone;
   private final StringBuilder floatText = new StringBuilder();
   private ByteBuffer out = ByteBuffer.allocate(0);
 
   /**
    * @param formats {@code t} for text or {@code b} for binary: one letter for all columns, or one
    *     for each
+   * @param zone the zone in which the text of a TIMESTAMPTZ is written
    * @param budget is charged for the buffer
    * @throws TableException if the formats do not fit the columns
    */
-  public PostgresWriter(String formats, int columns, Budget budget) {
+  public PostgresWriter(String formats, int columns, ZoneId zone, Budget budget) {
     if ((formats.length() != 1 && formats.length() != columns)
         || !formats.chars().allMatch(c -> c == 't' || c == 'b')) {
       throw TableException.invalid(
           "one format, t or b, is expected for all %d columns or for each", columns);
     }
     this.budget = budget;
+    this.zone = zone;
     isBinary = new boolean[columns];
     for (int i = 0; i < columns; i++) {
       isBinary[i] = formats.charAt(i % formats.length()) == 'b';
@@ -149,9 +156,23 @@ public final class PostgresWriter implements AutoCloseable {
       case F64 -> out.putDouble(column.doubles()[row]);
       case DECIMAL -> writeNumeric(column.longs()[row], column.type().scale());
       case DATE -> out.putInt((int) (column.longs()[row] - EPOCH_DAY));
-      case TIMESTAMP -> out.putLong(column.longs()[row] - EPOCH_DAY * Times.DAY_MICROS);
-      case TEXT, BYTES -> writeString(column.pool(), column.entry(row));
+      case NUMERIC -> writeNumeric(column.doubles()[row]);
+      case TIMESTAMP, TIMESTAMPTZ ->
+          out.putLong(column.longs()[row] - EPOCH_DAY * Times.DAY_MICROS);
+      case TEXT -> writeText(column.pool(), column.entry(row));
+      case BYTES -> writeString(column.pool(), column.entry(row));
     }
+  }
+
+  /** Refuses a zero byte, at which many clients would cut the text. */
+  private void writeText(StringPool pool, int entry) {
+    byte[] bytes = pool.bytes();
+    for (int i = pool.start(entry), end = i + pool.length(entry); i < end; i++) {
+      if (bytes[i] == 0) {
+        throw TableException.value("a text has a zero byte: cast it to BYTEA");
+      }
+    }
+    writeString(pool, entry);
   }
 
   private void writeString(StringPool pool, int entry) {
@@ -176,10 +197,21 @@ public final class PostgresWriter implements AutoCloseable {
     }
     out.putShort((short) (count - zeros));
     out.putShort((short) (unscaled == 0 ? 0 : count - 1 - (scale + padding) / 4));
-    out.putShort((short) (unscaled < 0 ? NUMERIC_NEGATIVE : 0)).putShort((short) scale);
+    out.putShort((short) (unscaled < 0 ? NUMERIC_NEGATIVE : 0))
+        .putShort((short) Math.max(0, scale));
     for (int i = count - 1; i >= zeros; i--) {
       out.putShort(digits[i]);
     }
+  }
+
+  private void writeNumeric(double value) {
+    if (!Double.isFinite(value)) {
+      out.putInt(0).putShort((short) (Double.isNaN(value) ? 0xc000 : value > 0 ? 0xd000 : 0xf000));
+      out.putShort((short) 0);
+      return;
+    }
+    BigDecimal number = BigDecimal.valueOf(value).stripTrailingZeros();
+    writeNumeric(number.unscaledValue().longValueExact(), number.scale());
   }
 
   // ---- text values
@@ -188,12 +220,12 @@ public final class PostgresWriter implements AutoCloseable {
     switch (column.type().kind()) {
       case BOOL -> put(column.longs()[row] == 0 ? 'f' : 't');
       case I32, I64 -> writeInteger(column.longs()[row]);
-      case F32 -> writeFloat(floatText.append((float) column.doubles()[row]), 6);
-      case F64 -> writeFloat(floatText.append(column.doubles()[row]), 15);
+      case F32, F64, NUMERIC -> writeFloat(column.type(), column.doubles()[row]);
       case DECIMAL -> writeDecimal(column.longs()[row], column.type().scale());
       case DATE -> writeDate(column.longs()[row]);
       case TIMESTAMP -> writeTimestamp(column.longs()[row]);
-      case TEXT -> writeString(column.pool(), column.entry(row));
+      case TIMESTAMPTZ -> writeInstant(column.longs()[row]);
+      case TEXT -> writeText(column.pool(), column.entry(row));
       case BYTES -> writeHex(column.pool(), column.entry(row));
     }
   }
@@ -222,34 +254,21 @@ public final class PostgresWriter implements AutoCloseable {
     out.position(start + digits);
   }
 
-  /**
-   * Rewrites Java's text of a number in PostgreSQL's style, which has an exponent only if that is
-   * below -4 or at least {@code exponentMin}. Clears the text.
-   */
-  private void writeFloat(StringBuilder text, int exponentMin) {
-    int point = text.indexOf(".");
-    if (point > exponentMin || text.indexOf("E") >= 0) {
-      writeScaled(new BigDecimal(text.toString()).stripTrailingZeros(), exponentMin);
+  /** Writes a float. Java's text of a usual number lacks nothing, and needs no allocation. */
+  private void writeFloat(Type type, double value) {
+    floatText.setLength(0);
+    if (!(Math.abs(value) >= 1e-2 && Math.abs(value) < 1e5)) {
+      floatText.append(ValueText.formatSql(type, value));
+    } else if (value == Math.rint(value)) {
+      floatText.append((long) value);
+    } else if (type.equals(Type.F32)) {
+      floatText.append((float) value);
     } else {
-      int length = text.charAt(text.length() - 1) == '0' ? point : text.length(); // drops ".0"
-      byte[] bytes = out.array();
-      int start = out.position();
-      for (int i = 0; i < length; i++) {
-        bytes[start + i] = (byte) text.charAt(i);
-      }
-      out.position(start + length);
+      floatText.append(value);
     }
-    text.setLength(0);
-  }
-
-  private void writeScaled(BigDecimal number, int exponentMin) {
-    int exponent = number.precision() - number.scale() - 1;
-    if (exponent >= -4 && exponent < exponentMin) {
-      out.put(Bytes.of(number.toPlainString()));
-    } else {
-      out.put(Bytes.of(number.scaleByPowerOfTen(-exponent).toPlainString()));
-      put('e').put(exponent < 0 ? '-' : '+');
-      writePadded(Math.abs(exponent), Math.abs(exponent) < 100 ? 2 : 3);
+    ensure(floatText.length());
+    for (int i = 0; i < floatText.length(); i++) {
+      put(floatText.charAt(i));
     }
   }
 
@@ -284,7 +303,11 @@ public final class PostgresWriter implements AutoCloseable {
       }
       put('.').writePadded(fraction, digits);
     }
-    put('+').putTwoDigits(0);
+  }
+
+  private void writeInstant(long micros) {
+    writeTimestamp(TimeZones.toLocal(micros, zone));
+    out.put(Bytes.of(TimeZones.format(TimeZones.offsetAt(micros, zone))));
   }
 
   private void writeHex(StringPool pool, int entry) {

@@ -36,8 +36,6 @@ record BoundValue(int oid, boolean isBinary, byte @Nullable [] bytes) {
   private static final Pattern UUID_DIGITS =
       Pattern.compile("^(\\w{8})(\\w{4})(\\w{4})(\\w{4})(\\w{12})$");
 
-  private static final Pattern OFFSET = Pattern.compile("^(.{10,30}?) ?(Z|[-+][\\d:]{2,8})$");
-
   /** Returns the type's name for TYPES of TABLE.SQL. */
   String kind() {
     PostgresType type = PostgresType.find(oid);
@@ -56,9 +54,6 @@ record BoundValue(int oid, boolean isBinary, byte @Nullable [] bytes) {
     } else if (type == PostgresType.UUID) {
       return Bytes.of(
           UUID_DIGITS.matcher(Bytes.lower(Bytes.string(bytes))).replaceFirst("$1-$2-$3-$4-$5"));
-    } else if (type == PostgresType.TIMESTAMP) {
-      // PostgreSQL ignores the offset in this type, and pgJDBC relies on that.
-      return Bytes.of(OFFSET.matcher(Bytes.string(bytes)).replaceFirst("$1"));
     }
     return type == PostgresType.BYTEA ? parseBytea(bytes) : bytes;
   }
@@ -117,7 +112,7 @@ record BoundValue(int oid, boolean isBinary, byte @Nullable [] bytes) {
             case DATE -> ValueText.format(Type.DATE, in.getInt() + PostgresWriter.EPOCH_DAY);
             case TIMESTAMP, TIMESTAMPTZ ->
                 ValueText.format(
-                    Type.TIMESTAMP,
+                    new Type(type.kind(), 0, 0),
                     Math.addExact(in.getLong(), PostgresWriter.EPOCH_DAY * Times.DAY_MICROS));
           };
       if (in.hasRemaining()) {

@@ -3,9 +3,15 @@ package io.hydrion.module.table.postgres;
 import static io.hydrion.module.table.postgres.PostgresException.BAD_COPY_FORMAT;
 
 import io.hydrion.module.table.data.PostgresType;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.TimeSettings;
+import io.hydrion.module.table.data.Times;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.ValueText;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import java.util.List;
+import java.util.Objects;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -21,6 +27,7 @@ final class CopyDecoder {
 
   private final CopyFormat format;
   private final List<ResultColumn> columns;
+  private final TimeSettings settings;
   private final RespWriter csv = new RespWriter();
 
   /** The current field, with one character for each byte. */
@@ -34,7 +41,8 @@ final class CopyDecoder {
   private boolean isAfterReturn;
   private boolean hasEnded;
 
-  CopyDecoder(CopyFormat format, List<ResultColumn> columns) {
+  CopyDecoder(CopyFormat format, List<ResultColumn> columns, TimeSettings settings) {
+    this.settings = settings;
     this.format = format;
     this.columns = columns;
     for (int i = 0; i < columns.size(); i++) {
@@ -141,7 +149,23 @@ final class CopyDecoder {
       // TABLE.LOAD would take it for NULL.
       throw invalid("an empty text is not a valid value for column \"" + target.name() + "\"");
     }
-    return value;
+    return withoutSettings(value, Objects.requireNonNull(PostgresType.find(target.oid())).kind());
+  }
+
+  /** Rewrites a date or time so that its meaning does not depend on the session's settings. */
+  private String withoutSettings(String value, Type.Kind kind) {
+    if (kind == Type.Kind.DECIMAL || !new Type(kind, 0, 0).isTime()) {
+      return value;
+    }
+    Type type = new Type(kind, 0, 0);
+    try {
+      return ValueText.format(
+          type, Times.parse(Bytes.of(value), 0, value.length(), type, settings));
+    } catch (TableException e) {
+      throw e.withMessage(
+          "line %d, column '%s': %s",
+          line, columns.get(column).name(), String.valueOf(e.getMessage()));
+    }
   }
 
   private static int unescape(MatchResult escape) {

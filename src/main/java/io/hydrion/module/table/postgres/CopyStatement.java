@@ -22,10 +22,9 @@ import org.jspecify.annotations.Nullable;
  * for one TABLE.LOAD and so adds all or none.
  */
 final class CopyStatement {
-  /** These leave TABLE.LOAD nothing to infer. Dates follow the session's DateStyle: ISO, MDY. */
+  /** These leave TABLE.LOAD nothing to infer. */
   private static final List<String> LOAD_OPTIONS =
-      List.of(
-          "XX", "FORMAT", "CSV", "HEADER", "DELIMITER", ",", "NULL", "", "DATEFORMAT", "%m/%d/%Y");
+      List.of("XX", "FORMAT", "CSV", "HEADER", "DELIMITER", ",", "NULL", "");
 
   private static final Pattern LINE = Pattern.compile("^line (\\d+)");
 
@@ -130,7 +129,7 @@ final class CopyStatement {
   private @Nullable Object copyIn(String key, List<ResultColumn> columns, CopyFormat format) {
     respond('G', columns);
     channel.flush();
-    RespWriter command = receive(key, new CopyDecoder(format, columns));
+    RespWriter command = receive(key, new CopyDecoder(format, columns, session.settings.times()));
     reserve(command.bytes().length);
     try {
       return session.executor.call(command, true);

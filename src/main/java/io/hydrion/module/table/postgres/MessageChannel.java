@@ -122,10 +122,6 @@ final class MessageChannel {
     end();
   }
 
-  void warn(String text) {
-    report('N', "WARNING", "01000", text).int8(0).end();
-  }
-
   void error(PostgresException error, @Nullable String detail) {
     report('E', "ERROR", error.state(), error.getMessage());
     if (detail != null) {

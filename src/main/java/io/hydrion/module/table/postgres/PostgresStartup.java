@@ -61,7 +61,7 @@ record PostgresStartup(
       channel.begin('R').int32(AUTHENTICATION_OK).end();
       String database = select(requireNonNullElse(parameters.remove("database"), ""), user);
       addOptions(requireNonNullElse(parameters.remove("options"), "").strip(), parameters);
-      settings.start(database, parameters, channel);
+      settings.start(database, parameters);
       return true;
     } catch (RuntimeException e) {
       channel.fatal(PostgresException.of(e));

@@ -57,7 +57,7 @@ final class PreparedSql {
         switch (verb) {
           case "INSERT", "UPDATE", "DELETE", "TRUNCATE", "CREATE", "DROP", "ALTER" -> Kind.CHANGE;
           default ->
-              SessionStatement.handles(verb)
+              SessionStatement.handles(verb, text)
                   ? Kind.SESSION
                   : CatalogCall.handles(text) ? Kind.CATALOG : Kind.QUERY;
         };
@@ -81,9 +81,9 @@ final class PreparedSql {
     }
   }
 
-  /** Whether the statement returns rows. Starting such a statement has no effect. */
+  /** Whether the statement returns rows. Starting such a statement changes no data. */
   boolean returnsRows() {
-    return isQuery() || verb.equals("SHOW") || verb.equals("FETCH");
+    return isQuery() || verb.equals("SELECT") || verb.equals("SHOW") || verb.equals("FETCH");
   }
 
   /** Gives a parameter the type that was inferred for it, unless it has one. */

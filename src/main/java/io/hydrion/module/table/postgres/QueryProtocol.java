@@ -169,6 +169,10 @@ final class QueryProtocol {
     List<ResultColumn> columns = List.of();
     if (statement.kind != PreparedSql.Kind.SESSION) {
       columns = session.executor.describe(statement);
+    } else if (statement.verb.equals("SELECT")) {
+      SetConfig calls = requireNonNull(SetConfig.parse(statement.text));
+      calls.inferTypes(statement);
+      columns = calls.columns();
     } else if (statement.returnsRows()) {
       Portal portal = new Portal(statement, List.of(), "t");
       session.start(portal);

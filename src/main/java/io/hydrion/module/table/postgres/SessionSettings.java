@@ -7,6 +7,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.execution.session.Session;
 import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.data.TimeSettings;
+import io.hydrion.module.table.data.TimeZones;
 import io.hydrion.util.Bytes;
 import java.util.HashMap;
 import java.util.List;
@@ -19,13 +21,15 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The settings of SET and SHOW. Most exist only because drivers ask for them, and accept only the
- * values that describe what this server does anyway.
+ * The settings of SET and SHOW. Each is obeyed or refused: those that exist only because drivers
+ * ask for them accept only the values that describe what this server does anyway.
  */
 final class SessionSettings {
   static final String READ_ONLY_MODE = "transaction_read_only";
   static final String ISOLATION = "transaction_isolation";
 
+  private static final String DATE_STYLE = "DateStyle";
+  private static final String TIME_ZONE = "TimeZone";
   private static final String DEFAULT_READ_ONLY = "default_" + READ_ONLY_MODE;
   private static final int VALUE_LENGTH_MAX = 256;
   private static final String ON = "on|true|yes|1";
@@ -49,7 +53,7 @@ final class SessionSettings {
           fixed("bytea_output", "hex"),
           fixed("client_encoding", "UTF8", "'?(utf[-_]?8|unicode|sql_ascii)'?"),
           variable("client_min_messages", "notice", "debug[1-5]?|log|warning|error"),
-          fixed("DateStyle", "ISO, MDY", "iso(, ?(mdy|dmy|ymd))?"),
+          variable(DATE_STYLE, "ISO, MDY", "iso|(iso, ?)?(mdy|dmy|ymd)|(mdy|dmy|ymd), ?iso"),
           fixed("default_" + ISOLATION, "read committed", "read uncommitted"),
           variable(DEFAULT_READ_ONLY, "off", BOOLEAN),
           variable("extra_float_digits", "1", "[123]"),
@@ -67,7 +71,7 @@ final class SessionSettings {
           fixed("server_version_num", "150000"),
           fixed("standard_conforming_strings", "on", ON),
           variable("statement_timeout", "30s", DURATION.pattern()),
-          fixed("TimeZone", "UTC", "(etc/)?(utc|gmt|zulu)|(utc|gmt)?[-+]?00?(:00)?"),
+          variable(TIME_ZONE, "UTC", ".*"),
           fixed(ISOLATION, "read committed", "read uncommitted"),
           variable(READ_ONLY_MODE, "off", BOOLEAN));
 
@@ -76,7 +80,7 @@ final class SessionSettings {
       List.of(
           "application_name",
           "client_encoding",
-          "DateStyle",
+          DATE_STYLE,
           DEFAULT_READ_ONLY,
           "in_hot_standby",
           "integer_datetimes",
@@ -86,7 +90,7 @@ final class SessionSettings {
           "server_version",
           "session_authorization",
           "standard_conforming_strings",
-          "TimeZone");
+          TIME_ZONE);
 
   /** The values that have been set for the session, and for the transaction only. Immutable. */
   record Assigned(Map<String, String> session, Map<String, String> local) {}
@@ -126,17 +130,9 @@ final class SessionSettings {
   }
 
   /** Applies the parameters of the StartupMessage, to which RESET returns. */
-  void start(String databaseName, Map<String, String> parameters, MessageChannel channel) {
+  void start(String databaseName, Map<String, String> parameters) {
     database = databaseName;
-    parameters.forEach(
-        (name, value) -> {
-          if (name.equalsIgnoreCase("TimeZone") && !find(name).accepts(value)) {
-            // pgJDBC always sends the zone of its JVM, so this cannot be an error.
-            channel.warn("the session's time zone is UTC, not " + value);
-          } else {
-            set(name, value, false);
-          }
-        });
+    parameters.forEach((name, value) -> set(name, value, false));
     atStartup = assigned.session;
     session.labels().setLibraryName("postgres");
   }
@@ -159,6 +155,11 @@ final class SessionSettings {
       return;
     } else if (setting.accepted.equals(BOOLEAN)) {
       next = Bytes.lower(next).matches(ON) ? "on" : "off";
+    } else if (setting.name.equals(TIME_ZONE)) {
+      next = TimeZones.settingName(next);
+    } else if (setting.name.equals(DATE_STYLE)) {
+      String order = Bytes.upper(next).replaceAll("ISO|[, ]", "");
+      next = order.isEmpty() ? get(DATE_STYLE) : "ISO, " + order;
     }
     assigned = new Assigned(new HashMap<>(assigned.session), new HashMap<>(assigned.local));
     assigned.local.remove(setting.name);
@@ -188,6 +189,19 @@ final class SessionSettings {
     ALL.forEach(setting -> all.put(setting.name, get(setting.name)));
     REPORTED.forEach(name -> all.put(name, get(name)));
     return all;
+  }
+
+  /** Returns the options of TABLE.SQL for the time zone and the order of dates. */
+  List<Object> timeOptions() {
+    return List.of("TIMEZONE", get(TIME_ZONE), "DATESTYLE", dateOrder());
+  }
+
+  TimeSettings times() {
+    return new TimeSettings(TimeZones.ofSetting(get(TIME_ZONE)), dateOrder());
+  }
+
+  private TimeSettings.DateOrder dateOrder() {
+    return TimeSettings.DateOrder.valueOf(get(DATE_STYLE).substring("ISO, ".length()));
   }
 
   String database() {

@@ -5,14 +5,18 @@ import static io.hydrion.module.table.postgres.PostgresException.NO_TRANSACTION;
 import static io.hydrion.module.table.postgres.PostgresException.SYNTAX_ERROR;
 import static java.util.Objects.requireNonNull;
 
+import io.hydrion.module.table.data.TimeZones;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.module.table.sql.text.SqlLexer;
 import io.hydrion.util.Bytes;
+import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Parses and runs a statement that the port handles itself, because it concerns the connection. */
@@ -35,10 +39,13 @@ final class SessionStatement {
           Map.entry("RESET", SessionStatement::reset),
           Map.entry("ROLLBACK", SessionStatement::rollback),
           Map.entry("SAVEPOINT", SessionStatement::savepoint),
+          Map.entry("SELECT", SessionStatement::setConfig),
           Map.entry("SET", SessionStatement::set),
           Map.entry("SHOW", SessionStatement::show),
           Map.entry("START", SessionStatement::begin),
           Map.entry("UNLISTEN", any -> "UNLISTEN")); // pools send it; no session ever listens
+
+  private static final Pattern OFFSET = Pattern.compile("([+-]?)(0?\\d|1[0-5]):([0-5]\\d)");
 
   private final PostgresSession session;
   private final SessionSettings settings;
@@ -55,8 +62,8 @@ final class SessionStatement {
     in = new SqlLexer(portal.statement.text);
   }
 
-  static boolean handles(String verb) {
-    return BY_VERB.containsKey(verb);
+  static boolean handles(String verb, String text) {
+    return verb.equals("SELECT") ? SetConfig.parse(text) != null : BY_VERB.containsKey(verb);
   }
 
   /** Runs the statement, leaves any rows in its portal, and returns the text of CommandComplete. */
@@ -140,11 +147,13 @@ final class SessionStatement {
     } else if (in.isAt("role") || in.isAt("authorization")) {
       throw new PostgresException(
           NOT_SUPPORTED, "a session cannot change its user: connect as that user");
+    } else if (in.accept("time", "zone", "interval")) {
+      settings.set("timezone", TimeZones.settingName(offset()), isLocal);
     } else {
       String name = settingName();
       skipAny("to", "=");
       StringBuilder value = new StringBuilder();
-      boolean isDefault = in.accept("default");
+      boolean isDefault = in.accept("default") || (name.equals("timezone") && in.accept("local"));
       while (!isDefault && !in.isAtEnd()) {
         value.append(in.accept(",") ? ", " : in.next().value());
       }
@@ -152,6 +161,20 @@ final class SessionStatement {
       settings.set(name, isDefault ? null : value.toString(), isLocal);
     }
     return "SET";
+  }
+
+  /** Reads the interval of SET TIME ZONE. */
+  private ZoneOffset offset() {
+    String text = in.next().value();
+    in.accept("hour", "to", "minute");
+    expectEnd();
+    Matcher offset = OFFSET.matcher(text);
+    if (!offset.matches()) {
+      throw new PostgresException(
+          PostgresException.INVALID_SETTING, "a time zone's interval is written like '+05:30'");
+    }
+    int seconds = 3600 * Integer.parseInt(offset.group(2)) + 60 * Integer.parseInt(offset.group(3));
+    return ZoneOffset.ofTotalSeconds(offset.group(1).equals("-") ? -seconds : seconds);
   }
 
   private String settingName() {
@@ -163,6 +186,17 @@ final class SessionStatement {
     return in.accept("names")
         ? "client_encoding"
         : in.accept("schema") ? "search_path" : Bytes.lower(in.name());
+  }
+
+  private String setConfig() {
+    SetConfig calls = requireNonNull(SetConfig.parse(portal.statement.text));
+    portal.rows =
+        RowStream.of(
+            session.client,
+            calls.columns(),
+            portal.formats,
+            List.of(calls.run(settings, portal.values)));
+    return "SELECT";
   }
 
   private String reset() {

@@ -134,6 +134,7 @@ final class SqlExecutor {
       if (statement.usedParameters > 0) {
         addParameters(values.subList(0, statement.usedParameters), command, memory);
       }
+      command.addAll(settings.timeOptions());
       Collections.addAll(command, options);
       Collections.addAll(command, "TIMEOUT", settings.timeoutMillis());
       return call(encode(command), isChange);

@@ -76,7 +76,7 @@ final class EventSource implements LiveSource {
         .column("stream", keyType)
         .column("version", Type.I64)
         .column("position", Type.I64)
-        .column("time", Type.TIMESTAMP)
+        .column("time", Type.TIMESTAMPTZ)
         .column("type", Type.TEXT)
         .column("id", Type.TEXT)
         .column("data", Type.TEXT)

@@ -109,7 +109,7 @@ final class LiveTable {
   }
 
   private Demand demand(Schema schema, ScanUsage usage) {
-    int time = placeholder.fields().indexOf(new Field(SeriesSource.TIME, Type.TIMESTAMP));
+    int time = placeholder.fields().indexOf(new Field(SeriesSource.TIME, Type.TIMESTAMPTZ));
     long fromMillis = Math.max(0, usage.min(time) / 1000);
     long toMicros = usage.max(time);
     return new Demand(

@@ -25,7 +25,7 @@ record SeriesSource(SeriesSearch.Samples search) implements LiveSource {
   public Schema.Builder fixedColumns(Type keyType) {
     return Schema.builder()
         .column("__key", keyType)
-        .column(TIME, Type.TIMESTAMP)
+        .column(TIME, Type.TIMESTAMPTZ)
         .column(VALUE, Type.F64);
   }
 

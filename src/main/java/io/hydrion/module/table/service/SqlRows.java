@@ -14,6 +14,7 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.SqlChange;
@@ -121,7 +122,7 @@ final class SqlRows {
       checkWidth(plan.fields().size(), columns);
       List<Expression> values = new ArrayList<>();
       for (int i = 0; i < columns.length; i++) {
-        values.add(Expressions.cast(plan.column(i), rows.column(columns[i]).type()));
+        values.add(cast(plan.column(i), rows.column(columns[i]).type()));
       }
       add(run(project(plan, values), engine), columns, rows);
     }
@@ -132,6 +133,10 @@ final class SqlRows {
       }
     }
     return rows;
+  }
+
+  private Expression cast(Expression value, Type type) {
+    return SqlCasts.cast(value, type, parameters.settings());
   }
 
   private static void checkWidth(int values, int[] columns) {
@@ -192,7 +197,7 @@ final class SqlRows {
     Plan plan = planGenerated(selectList("SELECT ", fragments), tables);
     List<Expression> values = new ArrayList<>();
     for (int i = 0; i < types.size(); i++) {
-      values.add(Expressions.cast(plan.column(i), types.get(i)));
+      values.add(cast(plan.column(i), types.get(i)));
     }
     return run(project(plan, values), engine).slice(0, 1).pages().getFirst().columns();
   }
@@ -217,7 +222,7 @@ final class SqlRows {
           column,
           update.values().get(i) instanceof Constant constant
               ? constant.as().apply(type)
-              : Expressions.cast(plan.column(next++), type));
+              : cast(plan.column(next++), type));
     }
     int[] columns = IntStream.range(0, values.size()).toArray();
     values.add(plan.column(width));

@@ -112,7 +112,7 @@ final class SqlScope {
       View view = dependencies.views.get(name);
       if (view != null) {
         scans.add(new Scan(name, Table.empty(view.schema())));
-        replacements.put(scans.getLast().table(), planView(view, tables));
+        replacements.put(scans.getLast().table(), planView(view, tables, parameters));
       }
     }
     Map<Table, Scan> altered = owner == null ? Map.of() : showAsSaved(scans, owner);
@@ -180,7 +180,7 @@ final class SqlScope {
   View define(int database, String name, String select, List<Scan> tables) {
     String text = withDeclaredColumns(select);
     Map<String, List<Field>> columns = new LinkedHashMap<>();
-    columns.put(name, planDefinition(text, tables, null).fields());
+    columns.put(name, planDefinition(text, tables, null, Parameters.of(List.of())).fields());
     for (String relation : Dependencies.names(text)) {
       View view = dependencies.views.get(relation);
       if (view != null) {
@@ -195,8 +195,9 @@ final class SqlScope {
    * Plans a view's query, which sees only the tables that it names exactly, whatever other keys the
    * command has.
    */
-  private Plan planDefinition(String text, List<Scan> tables, @Nullable View owner) {
-    return plan(text, named(text, tables), tables, Parameters.of(List.of()), owner);
+  private Plan planDefinition(
+      String text, List<Scan> tables, @Nullable View owner, Parameters outer) {
+    return plan(text, named(text, tables), tables, outer.with(List.of()), owner);
   }
 
   private static List<Scan> named(String text, List<Scan> tables) {
@@ -204,7 +205,7 @@ final class SqlScope {
     return tables.stream().filter(table -> names.contains(table.name())).toList();
   }
 
-  private Plan planView(View view, List<Scan> tables) {
+  private Plan planView(View view, List<Scan> tables, Parameters parameters) {
     Plan plan = viewPlans.get(view.name());
     if (plan != null) {
       return plan;
@@ -212,7 +213,7 @@ final class SqlScope {
       throw readsItself(view.name());
     }
     try {
-      Plan rows = planDefinition(view.query(), tables, view);
+      Plan rows = planDefinition(view.query(), tables, view, parameters);
       plan = select(rows, "the query", view.columnsOf(view.name()), column -> true);
     } catch (TableException e) {
       throw e.withMessage("in view '%s': %s", view.name(), String.valueOf(e.getMessage()));

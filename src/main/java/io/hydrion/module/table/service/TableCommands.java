@@ -56,7 +56,8 @@ public final class TableCommands {
 
   private static final String SQL =
       " statement [<PARAMS count value [value ...] [<TYPES type [type ...]>] [<NULLS count"
-          + " position:integer [position:integer ...]>]>] [DESCRIBE]";
+          + " position:integer [position:integer ...]>]>] [TIMEZONE zone] [DATESTYLE <MDY | DMY |"
+          + " YMD>] [DESCRIBE]";
 
   private static final String STAGES =
       " [<SQL"

@@ -16,6 +16,7 @@ import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
+import java.time.ZoneId;
 import java.util.List;
 
 /** Writes query results as RESP replies. Runs on the query's own thread. */
@@ -50,8 +51,9 @@ final class TableReplies {
    *
    * @param columnFormats only for POSTGRES: which columns are text and which are binary; see {@link
    *     PostgresWriter}
+   * @param zone only for POSTGRES: the zone in which a TIMESTAMPTZ is written
    */
-  record Encoding(Format format, String columnFormats) {}
+  record Encoding(Format format, String columnFormats, ZoneId zone) {}
 
   /** Writes up to {@code rowsMax} rows from an index on, and returns the index after them. */
   static long writePage(
@@ -72,7 +74,7 @@ final class TableReplies {
       Budget budget,
       RespWriter out) {
     try (PostgresWriter writer =
-        new PostgresWriter(encoding.columnFormats, result.fields().size(), budget)) {
+        new PostgresWriter(encoding.columnFormats, result.fields().size(), encoding.zone, budget)) {
       long rows = writer.write(result, from, rowsMax, bytesMax);
       head(result.fields(), out);
       out.reserve(writer.length() + 64L); // with space for a cursor's ID
@@ -182,7 +184,7 @@ final class TableReplies {
     switch (column.type().kind()) {
       case BOOL -> out.bool(column.longs()[row] != 0);
       case I32, I64 -> out.integer(column.longs()[row]);
-      case F64 -> out.real(column.doubles()[row]);
+      case F64, NUMERIC -> out.real(column.doubles()[row]);
       case F32 -> {
         float value = (float) column.doubles()[row];
         if (Float.isFinite(value)) {
@@ -192,7 +194,7 @@ final class TableReplies {
           out.real(value);
         }
       }
-      case DECIMAL, DATE, TIMESTAMP -> out.bulk(ValueText.format(column, row));
+      case DECIMAL, DATE, TIMESTAMP, TIMESTAMPTZ -> out.bulk(ValueText.format(column, row));
       case TEXT, BYTES -> {
         StringPool pool = column.pool();
         out.bulk(pool.bytes(), pool.start(column.entry(row)), pool.length(column.entry(row)));

@@ -3,6 +3,8 @@ package io.hydrion.module.table.service;
 import io.hydrion.execution.Request;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.TimeSettings;
+import io.hydrion.module.table.data.TimeZones;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Input;
@@ -96,6 +98,7 @@ final class TableStages {
   private TableReplies.@Nullable Format format;
   private String columnFormats = "";
   private boolean describes;
+  private TimeSettings settings = TimeSettings.DEFAULT;
   private long cursorRows;
   private long timeoutMillis = TIMEOUT_MILLIS;
   private Choice device = Choice.AUTO;
@@ -133,7 +136,7 @@ final class TableStages {
 
   TableReplies.Encoding format() {
     return new TableReplies.Encoding(
-        format == null ? TableReplies.Format.ROWS : format, columnFormats);
+        format == null ? TableReplies.Format.ROWS : format, columnFormats, settings.zone());
   }
 
   /** Returns the cursor's page size in rows, or 0 if the whole result is returned at once. */
@@ -308,8 +311,23 @@ final class TableStages {
     for (long n = accept("nulls") ? number(0, values.size()) : 0; n > 0; n--) {
       values.set((int) number(1, values.size()) - 1, null);
     }
+    settings =
+        new TimeSettings(
+            accept("timezone")
+                ? TimeZones.ofSetting(TimeZones.settingName(text()))
+                : settings.zone(),
+            accept("datestyle") ? dateOrder() : settings.order());
     describes = accept("describe");
-    first = new Statement(statement, new Parameters(values, types, describes));
+    first = new Statement(statement, new Parameters(values, types, describes, settings));
+  }
+
+  private TimeSettings.DateOrder dateOrder() {
+    for (TimeSettings.DateOrder order : TimeSettings.DateOrder.values()) {
+      if (accept(order.name())) {
+        return order;
+      }
+    }
+    throw TableException.invalid("syntax error: DATESTYLE is MDY, DMY or YMD");
   }
 
   private void project(List<Item> items) {

@@ -12,6 +12,7 @@ import io.hydrion.module.table.plan.AggregateCall.Kind;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.SortKey;
 import java.util.List;
+import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.sql.SqlAggFunction;
 import org.apache.calcite.sql.SqlFunctionCategory;
 import org.apache.calcite.sql.SqlKind;
@@ -49,7 +50,7 @@ final class Aggregates {
           statistic("STDDEV", Kind.VAR_SAMP),
           statistic("STDDEV_SAMP", Kind.VAR_SAMP),
           statistic("STDDEV_POP", Kind.VAR_POP),
-          statistic("MEDIAN", Kind.PERCENTILE_CONT),
+          new Own("MEDIAN", Kind.PERCENTILE_CONT, ReturnTypes.DOUBLE, OperandTypes.NUMERIC),
           bivariate(Kind.COVAR_SAMP),
           bivariate(Kind.COVAR_POP),
           bivariate(Kind.CORR),
@@ -108,7 +109,7 @@ final class Aggregates {
   }
 
   private static Own statistic(String name, Kind kind) {
-    return new Own(name, kind, ReturnTypes.DOUBLE, OperandTypes.NUMERIC);
+    return new Own(name, kind, ReturnTypes.AVG_AGG_FUNCTION, OperandTypes.NUMERIC);
   }
 
   private static Own bivariate(Kind kind) {
@@ -195,12 +196,18 @@ final class Aggregates {
    * Derives an SQL aggregate's result from the underlying aggregate's value, such as STDDEV from
    * the variance.
    */
-  static Expression result(SqlOperator function, Expression value) {
+  static Expression result(SqlOperator function, RelDataType declared, Expression value) {
     if (function.getKind() == SqlKind.SUM0) {
       return Expressions.coalesce(
           List.of(value, Expressions.cast(Expressions.literal(0), value.type())));
     }
-    return function.getName().startsWith("STDDEV") ? Expressions.call(Function.SQRT, value) : value;
+    Expression result =
+        function.getName().startsWith("STDDEV") ? Expressions.call(Function.SQRT, value) : value;
+    // The engine computes all averages and variances as F64.
+    Type type = SqlTypes.of(declared);
+    return result.type().equals(Type.F64) && type.equals(Type.NUMERIC)
+        ? Expressions.cast(result, type)
+        : result;
   }
 
   /** As in PostgreSQL, a NULL separator is an empty one. */

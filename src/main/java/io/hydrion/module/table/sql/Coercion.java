@@ -11,12 +11,13 @@ import org.apache.calcite.sql.SqlCharStringLiteral;
 import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlNodeList;
 import org.apache.calcite.sql.fun.SqlCase;
+import org.apache.calcite.sql.type.SqlTypeName;
 import org.apache.calcite.sql.type.SqlTypeUtil;
 import org.apache.calcite.sql.validate.SqlValidator;
 import org.apache.calcite.sql.validate.implicit.TypeCoercionImpl;
 import org.jspecify.annotations.Nullable;
 
-/** Overrides Calcite's implicit casts where they differ from DuckDB's. */
+/** Overrides Calcite's implicit casts where they differ from PostgreSQL's. */
 final class Coercion extends TypeCoercionImpl {
   Coercion(RelDataTypeFactory types, SqlValidator validator) {
     super(types, validator);
@@ -64,18 +65,36 @@ final class Coercion extends TypeCoercionImpl {
   }
 
   /**
-   * Compares BYTES with a text as bytes. Calcite would convert the bytes to text, which fails
-   * unless they are UTF-8.
+   * Compares BYTES with a text as bytes, a REAL with another number as a DOUBLE, and two times as
+   * the wider one. Calcite would convert the bytes to text, and the number to a REAL.
    */
   @Override
   public @Nullable RelDataType commonTypeForBinaryComparison(
       @Nullable RelDataType a, @Nullable RelDataType b) {
-    return a != null
-            && b != null
-            && SqlTypeUtil.isString(a)
-            && SqlTypeUtil.isString(b)
-            && SqlTypeUtil.isBinary(a) != SqlTypeUtil.isBinary(b)
-        ? ((SqlTypes) factory).of(Type.BYTES, a.isNullable() || b.isNullable())
-        : super.commonTypeForBinaryComparison(a, b);
+    if (a == null || b == null) {
+      return null;
+    }
+    SqlTypes types = (SqlTypes) factory;
+    boolean isNullable = a.isNullable() || b.isNullable();
+    if (SqlTypeUtil.isString(a)
+        && SqlTypeUtil.isString(b)
+        && SqlTypeUtil.isBinary(a) != SqlTypeUtil.isBinary(b)) {
+      return types.of(Type.BYTES, isNullable);
+    } else if (SqlTypeUtil.isNumeric(a)
+        && SqlTypeUtil.isNumeric(b)
+        && (a.getSqlTypeName() == SqlTypeName.REAL) != (b.getSqlTypeName() == SqlTypeName.REAL)) {
+      return types.of(Type.F64, isNullable);
+    }
+    return SqlTypes.widestTime(List.of(a, b)) == null
+        ? super.commonTypeForBinaryComparison(a, b)
+        : types.leastRestrictive(List.of(a, b));
+  }
+
+  @Override
+  public @Nullable RelDataType getTightestCommonType(
+      @Nullable RelDataType a, @Nullable RelDataType b) {
+    return a == null || b == null || SqlTypes.widestTime(List.of(a, b)) == null
+        ? super.getTightestCommonType(a, b)
+        : factory.leastRestrictive(List.of(a, b));
   }
 }

@@ -4,6 +4,7 @@ import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.util.text.Printable;
 import java.math.BigDecimal;
+import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.List;
 import java.util.Locale;
@@ -164,9 +165,17 @@ record Interval(@Nullable SqlNode months, @Nullable SqlNode days, @Nullable SqlN
       return new Interval(whole(n, months, "month"), null, null);
     }
     long micros = TimeFunctions.microseconds(unit);
-    return micros >= Times.DAY_MICROS && n.stripTrailingZeros().scale() <= 0
-        ? new Interval(null, whole(n, micros / Times.DAY_MICROS, "day"), null)
-        : new Interval(null, null, whole(n, micros, "microsecond"));
+    if (micros < Times.DAY_MICROS) {
+      return new Interval(null, null, whole(n, micros, "microsecond"));
+    }
+    // Whole days are kept apart, because a day need not have 24 hours.
+    BigDecimal[] days =
+        n.multiply(BigDecimal.valueOf(micros / Times.DAY_MICROS))
+            .divideAndRemainder(BigDecimal.ONE);
+    return new Interval(
+        null,
+        whole(days[0], 1, "day"),
+        days[1].signum() == 0 ? null : whole(days[1], Times.DAY_MICROS, "microsecond"));
   }
 
   private static SqlNode whole(BigDecimal n, long factor, String unit) {
@@ -242,6 +251,17 @@ record Interval(@Nullable SqlNode months, @Nullable SqlNode days, @Nullable SqlN
       throw TableException.invalid("months have no fixed length: add the interval to a time");
     }
     return all;
+  }
+
+  /** Returns this interval as the offset of a time zone. */
+  ZoneOffset asOffset() {
+    if (months == null
+        && days == null
+        && micros instanceof SqlNumericLiteral constant
+        && Math.abs(constant.longValue(true)) <= 1_000_000L * ZoneOffset.MAX.getTotalSeconds()) {
+      return ZoneOffset.ofTotalSeconds((int) (constant.longValue(true) / 1_000_000));
+    }
+    throw TableException.invalid("the offset of a time zone is a constant of up to 18 hours");
   }
 
   /** Converts this interval to a Calcite interval literal, as required for a window frame bound. */

@@ -1,23 +1,29 @@
 package io.hydrion.module.table.sql;
 
+import io.hydrion.module.table.data.DatePattern;
+import io.hydrion.module.table.data.ParsedTime;
 import io.hydrion.module.table.data.Type;
-import io.hydrion.module.table.expression.Expressions;
-import io.hydrion.module.table.sql.text.SourceText;
+import io.hydrion.module.table.sql.text.TypeNames;
 import io.hydrion.util.Bytes;
 import java.text.CollationKey;
 import java.text.Collator;
 import java.time.Instant;
+import java.time.ZoneOffset;
 import java.time.temporal.ChronoUnit;
 import java.util.Arrays;
-import java.util.Objects;
-import java.util.regex.Pattern;
+import java.util.List;
 import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.rex.RexBuilder;
 import org.apache.calcite.rex.RexLiteral;
+import org.apache.calcite.rex.RexNode;
+import org.apache.calcite.rex.RexUtil;
 import org.apache.calcite.sql.SqlCollation;
 import org.apache.calcite.sql.SqlLiteral;
+import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlUnknownLiteral;
+import org.apache.calcite.sql.parser.SqlParserPos;
 import org.apache.calcite.sql.type.SqlTypeName;
+import org.apache.calcite.sql.type.SqlTypeUtil;
 import org.apache.calcite.util.DateString;
 import org.apache.calcite.util.NlsString;
 import org.apache.calcite.util.TimestampString;
@@ -25,7 +31,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Makes Calcite parse and compare literals by the same rules as table column values. */
 final class Literals {
-  private static final Pattern SINGLE_DIGIT = Pattern.compile("(?<=[- :])\\d(?!\\d)");
   static final int FRACTION_DIGITS = 6;
 
   private static final Collator BY_BYTES = new Utf8Order();
@@ -45,32 +50,32 @@ final class Literals {
   private Literals() {}
 
   /**
-   * Parses a DATE or TIMESTAMP literal, or returns null for other types. Calcite's own parser does
-   * not accept ISO 8601's "T" and "Z".
+   * Rewrites a DATE or TIMESTAMP literal, or returns null for other types. One that is not in ISO
+   * 8601's order becomes a cast, since a plan must not depend on the session's DateStyle.
    */
-  static @Nullable SqlLiteral time(SqlUnknownLiteral literal) {
-    return switch (literal.tag) {
-      case "DATE" ->
-          SqlLiteral.createDate(
-              DateString.fromDaysSinceEpoch(Math.toIntExact(value(Type.DATE, literal))),
-              literal.getParserPosition());
-      case "TIMESTAMP" -> {
-        Instant time = Instant.EPOCH.plus(value(Type.TIMESTAMP, literal), ChronoUnit.MICROS);
-        yield SqlLiteral.createTimestamp(
-            SqlTypeName.TIMESTAMP,
-            TimestampString.fromMillisSinceEpoch(1000 * time.getEpochSecond())
-                .withNanos(time.getNano()),
-            FRACTION_DIGITS,
-            literal.getParserPosition());
-      }
-      default -> null;
-    };
-  }
-
-  private static long value(Type type, SqlUnknownLiteral literal) {
-    String padded = SINGLE_DIGIT.matcher(literal.getValue().strip()).replaceAll("0$0");
-    SourceText.checkNoOffset(padded);
-    return (Long) Objects.requireNonNull(Expressions.literal(type, padded).value());
+  static @Nullable SqlNode time(SqlUnknownLiteral literal) {
+    Type type = TypeNames.find(literal.tag);
+    if (type == null || !type.isTime()) {
+      return null;
+    }
+    SqlParserPos position = literal.getParserPosition();
+    byte[] text = Bytes.utf8(literal.getValue());
+    ParsedTime parsed = DatePattern.ISO.parse(text, 0, text.length);
+    if (parsed == null) {
+      return Operators.cast(
+          SqlLiteral.createCharString(literal.getValue(), position), type, position);
+    }
+    long value = parsed.as(type, ZoneOffset.UTC);
+    if (type.equals(Type.DATE)) {
+      return SqlLiteral.createDate(DateString.fromDaysSinceEpoch(Math.toIntExact(value)), position);
+    }
+    Instant time = Instant.EPOCH.plus(value, ChronoUnit.MICROS);
+    return SqlLiteral.createTimestamp(
+        SqlTypeName.TIMESTAMP,
+        TimestampString.fromMillisSinceEpoch(1000 * time.getEpochSecond())
+            .withNanos(time.getNano()),
+        FRACTION_DIGITS,
+        position);
   }
 
   /**
@@ -79,6 +84,26 @@ final class Literals {
    */
   static RexBuilder builder(SqlTypes types) {
     return new RexBuilder(types) {
+      // Calcite must not evaluate the casts that depend on the session's settings.
+      @Override
+      public RexNode makeCast(
+          SqlParserPos position,
+          RelDataType type,
+          RexNode value,
+          boolean matchesNullability,
+          boolean isSafe,
+          RexLiteral format) {
+        SqlTypeName from = value.getType().getSqlTypeName();
+        SqlTypeName to = type.getSqlTypeName();
+        boolean needsSettings =
+            from == Operators.TIMESTAMPTZ
+                || to == Operators.TIMESTAMPTZ
+                || (SqlTypeUtil.isCharacter(value.getType()) && SqlTypeUtil.isDatetime(type));
+        return needsSettings && from != to && !RexUtil.isNullLiteral(value, true)
+            ? makeCall(type, Operators.CAST, List.of(value))
+            : super.makeCast(position, type, value, matchesNullability, isSafe, format);
+      }
+
       @Override
       @SuppressWarnings("rawtypes") // the overridden Calcite method uses a raw type
       protected RexLiteral makeLiteral(

@@ -24,12 +24,13 @@ import org.apache.calcite.sql.validate.SelectScope;
 import org.apache.calcite.sql.validate.SqlValidatorUtil;
 import org.jspecify.annotations.Nullable;
 
-/** Resolves the names in one SELECT by DuckDB's rules, where those differ from Calcite's. */
+/**
+ * Resolves the names in one SELECT where PostgreSQL's rules differ from Calcite's. As in DuckDB,
+ * WHERE and HAVING may also use aliases.
+ */
 final class Names {
   static final Set<SqlKind> DIRECTIONS =
       Set.of(SqlKind.DESCENDING, SqlKind.NULLS_FIRST, SqlKind.NULLS_LAST);
-  private static final Set<SqlKind> GROUPINGS =
-      Set.of(SqlKind.ROLLUP, SqlKind.CUBE, SqlKind.GROUPING_SETS, SqlKind.ROW);
 
   private static final Predicate<String> ALL = name -> true;
 
@@ -71,8 +72,8 @@ final class Names {
   }
 
   /**
-   * Resolves the names in HAVING, where a column takes precedence over a select alias only if it is
-   * a GROUP BY key.
+   * Resolves the names in HAVING, where a column takes precedence over a select alias only if GROUP
+   * BY uses it.
    */
   SqlNode having(SqlNode condition, SqlNodeList groups) {
     List<String> keys = keys(groups).toList();
@@ -144,9 +145,7 @@ final class Names {
     if (node instanceof SqlIdentifier column) {
       return Stream.of(column.names.getLast());
     }
-    return node instanceof SqlNodeList || node.isA(GROUPINGS) || node.getKind() == SqlKind.COALESCE
-        ? parts(node).flatMap(Names::keys)
-        : Stream.empty();
+    return parts(node).flatMap(Names::keys);
   }
 
   /**
@@ -232,7 +231,8 @@ final class Names {
     }
     List<SqlNode> items = new ArrayList<>();
     for (FromColumns.Column column : from.all()) {
-      String name = SqlValidatorUtil.uniquify(column.name(), used, SqlValidatorUtil.EXPR_SUGGESTER);
+      String name = ColumnNames.unique(column.name(), used);
+      used.add(name);
       items.add(SqlValidatorUtil.addAlias(SqlNode.clone(column.value()), name));
     }
     return items;

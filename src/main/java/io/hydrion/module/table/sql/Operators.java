@@ -10,6 +10,7 @@ import io.hydrion.module.table.sql.text.TypeNames;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -69,34 +70,40 @@ final class Operators implements SqlOperatorTable {
   static final SqlOperator CAST =
       SqlBasicFunction.create("$CAST", ReturnTypes.ARG0, OperandTypes.ANY);
 
-  /**
-   * The operator for an explicit CAST of a string, which Calcite cannot simplify; see {@link
-   * Expressions#explicitCast}.
-   */
-  static final SqlOperator PARSE =
-      SqlBasicFunction.create("$PARSE", ReturnTypes.ARG0, OperandTypes.ANY);
+  static final SqlTypeName TIMESTAMPTZ = SqlTypeName.TIMESTAMP_WITH_LOCAL_TIME_ZONE;
 
   static final SqlReturnTypeInference REMAINDER_TYPE =
       ReturnTypes.LEAST_RESTRICTIVE.andThen(SqlTypeTransforms.FORCE_NULLABLE);
 
-  /** The division operator. It returns an F64 even for integers, and NULL for a zero divisor. */
-  static final SqlOperator DIVIDE =
-      division(
-          "/",
-          ReturnTypes.ARG0_INTERVAL
-              .orElse(ReturnTypes.DOUBLE)
-              .andThen(SqlTypeTransforms.FORCE_NULLABLE));
+  /** The division operator. A quotient of integers is an integer. */
+  static final SqlOperator DIVIDE = division("/", Operators::quotientType);
 
   static final SqlOperator REMAINDER = division("%", REMAINDER_TYPE);
 
   static final SqlOperator DATE_TRUNC =
       SqlBasicFunction.create(
           "DATE_TRUNC",
-          ReturnTypes.TIMESTAMP_NULLABLE,
+          call ->
+              type(
+                  call,
+                  call.getOperandType(1).getSqlTypeName() == TIMESTAMP
+                      ? Type.TIMESTAMP
+                      : Type.TIMESTAMPTZ),
           OperandTypes.family(SqlTypeFamily.CHARACTER, SqlTypeFamily.DATETIME));
 
-  /** The units that can be added to a DATE without making it a TIMESTAMP. */
-  private static final Set<String> DATE_UNITS = Set.of("YEAR", "QUARTER", "MONTH", "WEEK", "DAY");
+  /** AT TIME ZONE, which takes a zone and a time. */
+  static final SqlOperator TIMEZONE =
+      function(
+          "TIMEZONE",
+          call ->
+              type(
+                  call,
+                  call.getOperandType(1).getSqlTypeName() == TIMESTAMP
+                      ? Type.TIMESTAMPTZ
+                      : Type.TIMESTAMP),
+          2,
+          VARCHAR,
+          TIMESTAMPTZ);
 
   /**
    * Replacements for Calcite's TIMESTAMPADD and TIMESTAMPDIFF, which have only millisecond
@@ -108,7 +115,11 @@ final class Operators implements SqlOperatorTable {
   static final SqlOperator TIMESTAMPDIFF = difference("TIMESTAMPDIFF");
 
   static final SqlOperator DATE_PART =
-      function("DATE_PART", Operators::fieldType, 2, VARCHAR, TIMESTAMP);
+      function("DATE_PART", ReturnTypes.DOUBLE, 2, VARCHAR, TIMESTAMP);
+
+  /** EXTRACT, which takes its unit as a string. Unlike DATE_PART, it returns a decimal. */
+  static final SqlOperator EXTRACT =
+      function("$EXTRACT", Operators::fieldType, 2, VARCHAR, TIMESTAMP);
 
   /**
    * The operator for {@code EXTRACT(EPOCH FROM a - b)}, where the operands are two times, or a date
@@ -117,7 +128,7 @@ final class Operators implements SqlOperatorTable {
   static final SqlOperator EPOCH_OF_MINUS =
       SqlBasicFunction.create(
               "$EPOCH_OF_MINUS",
-              ReturnTypes.DOUBLE_NULLABLE,
+              call -> type(call, Type.NUMERIC),
               OperandTypes.family(SqlTypeFamily.DATETIME, SqlTypeFamily.DATETIME)
                   .or(OperandTypes.family(SqlTypeFamily.DATETIME, SqlTypeFamily.NUMERIC)))
           .withOperandTypeInference(parameters(List.of(TIMESTAMP, TIMESTAMP)));
@@ -141,20 +152,16 @@ final class Operators implements SqlOperatorTable {
       Pattern.compile("(?i)DATE_?DIFF|DATE_SUB|TIMESTAMPDIFF");
 
   /**
-   * The scale of a DECIMAL declared without precision and scale, as in DuckDB. Calcite's default
-   * would round to integers.
-   */
-  private static final int DEFAULT_SCALE = 3;
-
-  /**
    * The additional SQL operators that are not defined in {@link ScalarFunctions} or {@link
    * Aggregates}.
    */
   private static final List<SqlOperator> OWN =
       List.of(
+          DIVIDE,
           TRY_CAST,
           RandomCalls.OPERATOR,
-          function("NOW", ReturnTypes.TIMESTAMP, 0),
+          function("NOW", ReturnTypes.explicit(TIMESTAMPTZ), 0),
+          function("CURRENT_TIMESTAMP", ReturnTypes.explicit(TIMESTAMPTZ), 0),
           function("TODAY", ReturnTypes.DATE, 0),
           edge(SqlKind.FIRST_VALUE),
           edge(SqlKind.LAST_VALUE),
@@ -203,9 +210,44 @@ final class Operators implements SqlOperatorTable {
     return function(name, ReturnTypes.BIGINT, 3, VARCHAR, TIMESTAMP, TIMESTAMP);
   }
 
+  /** Returns a type that is nullable if an operand is. */
+  static RelDataType type(SqlOperatorBinding call, Type type) {
+    return ((SqlTypes) call.getTypeFactory())
+        .of(type, call.collectOperandTypes().stream().anyMatch(RelDataType::isNullable));
+  }
+
+  private static RelDataType quotientType(SqlOperatorBinding call) {
+    List<RelDataType> operands = call.collectOperandTypes();
+    SqlTypes types = (SqlTypes) call.getTypeFactory();
+    if (operands.stream().allMatch(SqlTypeUtil::isIntType)) {
+      return types.createTypeWithNullability(
+          Objects.requireNonNull(types.leastRestrictive(operands)), true);
+    }
+    return types.of(
+        operands.stream().anyMatch(SqlTypeUtil::isApproximateNumeric) ? Type.F64 : Type.NUMERIC,
+        true);
+  }
+
   private static RelDataType fieldType(SqlOperatorBinding call) {
-    boolean isEpoch = TimeFunctions.unit(constantUnit(call)).equals("EPOCH");
-    return call.getTypeFactory().createSqlType(isEpoch ? SqlTypeName.DOUBLE : BIGINT);
+    return switch (TimeFunctions.unit(constantUnit(call))) {
+      case "EPOCH" -> type(call, Type.NUMERIC);
+      case "SECOND" -> type(call, Type.decimal(Type.MAX_PRECISION, 6));
+      case "MILLISECOND" -> type(call, Type.decimal(Type.MAX_PRECISION, 3));
+      default -> ((SqlTypes) call.getTypeFactory()).wholeDecimal(false);
+    };
+  }
+
+  /** Creates a cast as if it had been written at a position. */
+  static SqlNode cast(SqlNode value, Type type, SqlParserPos position) {
+    return SqlStdOperatorTable.CAST.createCall(
+        position, value, new SqlDataTypeSpec(typeName(type, position), position));
+  }
+
+  private static SqlTypeNameSpec typeName(Type type, SqlParserPos position) {
+    return type.equals(Type.NUMERIC)
+        ? new SqlBasicTypeNameSpec(
+            SqlTypeName.DECIMAL, SqlTypes.NUMERIC_PRECISION, SqlTypes.NUMERIC_SCALE, position)
+        : new SqlBasicTypeNameSpec(SqlTypes.name(type), position);
   }
 
   private static String constantUnit(SqlOperatorBinding call) {
@@ -262,9 +304,9 @@ final class Operators implements SqlOperatorTable {
   }
 
   private static RelDataType shiftedType(SqlOperatorBinding call) {
-    return DATE_UNITS.contains(TimeFunctions.unit(constantUnit(call)))
-        ? call.getOperandType(2)
-        : call.getTypeFactory().createSqlType(TIMESTAMP);
+    return type(
+        call,
+        call.getOperandType(2).getSqlTypeName() == TIMESTAMPTZ ? Type.TIMESTAMPTZ : Type.TIMESTAMP);
   }
 
   /**
@@ -358,13 +400,10 @@ final class Operators implements SqlOperatorTable {
       }
     }
     boolean hasUnit = DIFFERENCE.matcher(call.getOperator().getName()).matches();
-    if (hasUnit || call.getOperator().equals(EPOCH_OF_MINUS)) {
-      for (int i = hasUnit ? 1 : 0; i < call.operandCount(); i++) {
+    if (hasUnit) {
+      for (int i = 1; i < call.operandCount(); i++) {
         if (call.operand(i) instanceof SqlCharStringLiteral time) {
-          SqlParserPos position = time.getParserPosition();
-          SqlNode type =
-              new SqlDataTypeSpec(new SqlBasicTypeNameSpec(TIMESTAMP, position), position);
-          call.setOperand(i, SqlStdOperatorTable.CAST.createCall(position, time, type));
+          call.setOperand(i, cast(time, Type.TIMESTAMP, time.getParserPosition()));
         }
       }
     }
@@ -374,12 +413,8 @@ final class Operators implements SqlOperatorTable {
   private static @Nullable SqlTypeNameSpec standardName(SqlTypeNameSpec type) {
     SqlParserPos position = type.getParserPos();
     String written = Bytes.upper(type.getTypeName().toString());
-    if (written.equals("NUMERIC")
-        || (written.equals("DECIMAL")
-            && type instanceof SqlBasicTypeNameSpec decimal
-            && decimal.getPrecision() == RelDataType.PRECISION_NOT_SPECIFIED)) {
-      return new SqlBasicTypeNameSpec(
-          SqlTypeName.DECIMAL, Type.MAX_PRECISION, DEFAULT_SCALE, position);
+    if (isPlainNumeric(type)) {
+      return typeName(Type.NUMERIC, position);
     }
     // Narrow integers keep their names, because TRY_CAST must refuse them.
     Type known = Set.of("TINYINT", "SMALLINT").contains(written) ? null : TypeNames.find(written);
@@ -387,6 +422,13 @@ final class Operators implements SqlOperatorTable {
         ? null
         : new SqlBasicTypeNameSpec(
             written.equals("INT2") ? SqlTypeName.SMALLINT : SqlTypes.name(known), position);
+  }
+
+  /** Whether a type is a NUMERIC or DECIMAL without a precision. */
+  static boolean isPlainNumeric(SqlTypeNameSpec type) {
+    return type instanceof SqlBasicTypeNameSpec decimal
+        && decimal.getTypeName().getSimple().equals("DECIMAL")
+        && decimal.getPrecision() == RelDataType.PRECISION_NOT_SPECIFIED;
   }
 
   private static void nameUnit(SqlBasicCall call, SqlOperator operator) {
@@ -446,7 +488,7 @@ final class Operators implements SqlOperatorTable {
         context
             .getTypeFactory()
             .createTypeWithNullability(to, to.isNullable() || value.getType().isNullable());
-    boolean parses = isWritten && SqlTypeUtil.isCharacter(from);
-    return context.getRexBuilder().makeCall(type, parses ? PARSE : CAST, List.of(value));
+
+    return context.getRexBuilder().makeCall(type, CAST, List.of(value));
   }
 }

@@ -6,6 +6,8 @@ import io.hydrion.module.table.Column;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.plan.Field;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Scan;
@@ -68,6 +70,7 @@ import org.apache.calcite.sql.parser.SqlParser;
 import org.apache.calcite.sql.parser.babel.SqlBabelParserImpl;
 import org.apache.calcite.sql.parser.babel.Token;
 import org.apache.calcite.sql.parser.babel.TokenMgrError;
+import org.apache.calcite.sql.type.SqlTypeName;
 import org.apache.calcite.sql.util.SqlBasicVisitor;
 import org.apache.calcite.sql.validate.SqlConformance;
 import org.apache.calcite.sql.validate.SqlConformanceEnum;
@@ -523,7 +526,7 @@ final class Planner {
     types.endPlanning();
     return Planned.of(
         plan,
-        selected.getRowType().getFieldNames(),
+        root.validatedRowType,
         indexes,
         placeholders.count(),
         cluster.getRexBuilder(),
@@ -544,14 +547,14 @@ final class Planner {
   /**
    * A statement as planned by Calcite.
    *
-   * @param names the result column names, kept separately because the plan drops projections that
-   *     only rename
+   * @param row the result's columns, kept separately because the plan drops projections that only
+   *     rename
    * @param indexes the index of the parameter for each placeholder
    * @param wanted the number of parameters
    */
   private record Planned(
       RelNode plan,
-      List<String> names,
+      RelDataType row,
       List<Integer> indexes,
       int wanted,
       RexBuilder builder,
@@ -566,7 +569,7 @@ final class Planner {
 
     static Planned of(
         RelNode plan,
-        List<String> names,
+        RelDataType row,
         List<Integer> indexes,
         int wanted,
         RexBuilder builder,
@@ -579,7 +582,7 @@ final class Planner {
       }
       boolean isShort =
           operations <= SHORT && last.getInputs().isEmpty() && !(last instanceof TableFunctionScan);
-      return new Planned(plan, names, indexes, wanted, builder, isShort, columns);
+      return new Planned(plan, row, indexes, wanted, builder, isShort, columns);
     }
 
     @Override
@@ -588,9 +591,19 @@ final class Planner {
       Plan rows =
           new Relations(new HashMap<>(tables), new Scalars(builder, parameters, indexes, now))
               .translate(plan);
+      List<String> names = row.getFieldNames().stream().map(ColumnNames::shown).toList();
+      List<Expression> columns = new ArrayList<>(rows.columns());
+      for (int i = 0; i < columns.size(); i++) {
+        // The engine computes all integers in 64 bits, but clients tell the two types apart.
+        if (columns.get(i).type().equals(Type.I64)
+            && row.getFieldList().get(i).getType().getSqlTypeName() == SqlTypeName.INTEGER) {
+          columns.set(i, Expressions.cast(columns.get(i), Type.I32));
+        }
+      }
       return rows.fields().stream().map(Field::name).toList().equals(names)
+              && columns.equals(rows.columns())
           ? rows
-          : new Plan.Project(rows, rows.columns(), names);
+          : new Plan.Project(rows, columns, names);
     }
   }
 }

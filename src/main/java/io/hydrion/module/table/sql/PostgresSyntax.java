@@ -31,32 +31,49 @@ final class PostgresSyntax {
       if (isPlaceholder(rest.getFirst())) {
         rest.getFirst().kind = SqlBabelParserImpl.HOOK;
       }
-      timeZone(rest.subList(1, rest.size()));
+
       switch (Bytes.upper(rest.getFirst().image)) {
         case "TIMESTAMP", "TIMESTAMPTZ" -> timestamp(rest);
         case "LIMIT", "OFFSET" -> count(rest.subList(1, rest.size()));
         case "->" -> arrow(rest);
         case "FETCH" -> count(rest.subList(2, rest.size()));
         case "=", "<>", "!=" -> array(rest);
-        case "::", "AS" -> {
-          if (startsWith(rest, ".*", "NUMERIC") && !startsWith(rest, ".*", "NUMERIC", "\\(")) {
-            // Calcite would make it a DECIMAL, which rounds.
-            rest.get(1).kind = SqlBabelParserImpl.IDENTIFIER;
-          }
-        }
         default -> {}
       }
     }
+    for (int i = 0; i + 1 < all.size(); i++) {
+      timeZone(all.subList(i, all.size()));
+    }
   }
 
-  /** Removes a conversion to UTC, which all times are in, and refuses any other. */
+  /**
+   * Turns {@code a AT TIME ZONE b} into the subscript {@code a[TIMEZONE(b)]}, which {@link
+   * Rewrites} turns into a call with both operands.
+   */
   private static void timeZone(List<Token> tokens) {
-    while (tokens.getFirst().kind == SqlBabelParserImpl.AT
-        && remove(tokens, "AT", "TIME", "ZONE")) {
-      if (!remove(tokens, "'UTC'")) {
-        throw SqlState.FEATURE_NOT_SUPPORTED.error("the only time zone is 'UTC'");
-      }
+    Token place = tokens.getFirst();
+    if (place.kind != SqlBabelParserImpl.AT || !remove(tokens, "AT", "TIME", "ZONE")) {
+      return;
     }
+    int end = ColumnNames.endOfOperand(tokens, Tokens.closers(tokens), 0);
+    if (end >= tokens.size()) {
+      throw SqlState.SYNTAX_ERROR.error("AT TIME ZONE needs a zone");
+    }
+    subscript(tokens, end, "TIMEZONE", place);
+  }
+
+  /** Wraps the first tokens in a call, and the call in square brackets. */
+  private static void subscript(List<Token> tokens, int count, String function, Token place) {
+    Token name = Tokens.token(SqlBabelParserImpl.IDENTIFIER, place);
+    name.image = function;
+    tokens.addAll(
+        count, Tokens.tokens(place, SqlBabelParserImpl.RPAREN, SqlBabelParserImpl.RBRACKET));
+    tokens.addAll(
+        0,
+        List.of(
+            Tokens.token(SqlBabelParserImpl.LBRACKET, place),
+            name,
+            Tokens.token(SqlBabelParserImpl.LPAREN, place)));
   }
 
   /**
@@ -130,27 +147,21 @@ final class PostgresSyntax {
   }
 
   /**
-   * Turns {@code a -> b} into the subscript {@code a[JSON_EXTRACT(b)]}, which {@link Rewrites}
-   * turns into a call with both operands. {@code ->>} is JSON_EXTRACT_STRING.
+   * Turns {@code a -> b} and {@code a ->> b} into subscripts such as {@code a[JSON_EXTRACT(b)]},
+   * which {@link Rewrites} turns into calls with both operands.
    */
   private static void arrow(List<Token> tokens) {
     Token sign = tokens.removeFirst();
-    Token name = Tokens.token(SqlBabelParserImpl.IDENTIFIER, sign);
-    name.image = remove(tokens, ">") ? "JSON_EXTRACT_STRING" : "JSON_EXTRACT";
+    String suffix = remove(tokens, ">") ? "_STRING" : "";
     Token operand = tokens.getFirst();
-    if (operand.kind == SqlBabelParserImpl.UNSIGNED_INTEGER_LITERAL) {
+    boolean isIndex = operand.kind == SqlBabelParserImpl.UNSIGNED_INTEGER_LITERAL;
+    if (isIndex) {
       operand.kind = SqlBabelParserImpl.QUOTED_STRING;
-      operand.image = "'" + operand.image + "'";
+      operand.image = "'$[" + operand.image + "]'";
     } else if (operand.kind != SqlBabelParserImpl.QUOTED_STRING && !isPlaceholder(operand)) {
       throw Scalars.unsupported("-> without a string, an index or a parameter after it");
     }
-    tokens.addAll(1, Tokens.tokens(sign, SqlBabelParserImpl.RPAREN, SqlBabelParserImpl.RBRACKET));
-    tokens.addAll(
-        0,
-        List.of(
-            Tokens.token(SqlBabelParserImpl.LBRACKET, sign),
-            name,
-            Tokens.token(SqlBabelParserImpl.LPAREN, sign)));
+    subscript(tokens, 1, (isIndex ? "JSON_EXTRACT" : "$JSON_MEMBER") + suffix, sign);
   }
 
   /** Returns whether the first tokens match some regular expressions, in any letter case. */

@@ -4,6 +4,7 @@ import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Branch;
@@ -18,6 +19,8 @@ import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.JoinKind;
 import io.hydrion.module.table.plan.SortKey;
 import io.hydrion.module.table.plan.WindowCall;
+import java.time.ZoneId;
+import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -251,7 +254,7 @@ final class Relations {
       Expression value = new Expression.Input(group.cardinality() + calls.size(), ours.type());
       calls.add(ours);
       used.add(name);
-      columns.add(Aggregates.result(call.getAggregation(), value));
+      columns.add(Aggregates.result(call.getAggregation(), call.getType(), value));
     }
     Plan groups = new Plan.Aggregate(input, keys, calls, used);
     return columns.equals(groups.columns()) ? groups : new Plan.Project(groups, columns, names);
@@ -328,7 +331,7 @@ final class Relations {
       for (Window.RexWinAggCall call : group.aggCalls) {
         WindowCall ours = call(call, group, inputs, plan);
         Expression value = new Expression.Input(columns.size(), ours.type());
-        columns.add(Aggregates.result(call.getOperator(), value));
+        columns.add(Aggregates.result(call.getOperator(), call.getType(), value));
         calls.add(ours);
       }
       plan =
@@ -342,7 +345,7 @@ final class Relations {
     return columns.equals(plan.columns()) ? plan : new Plan.Project(plan, columns, names);
   }
 
-  private static WindowCall call(
+  private WindowCall call(
       Window.RexWinAggCall call, Window.Group group, List<Expression> inputs, Plan input) {
     List<Expression> a = new ArrayList<>();
     for (RexNode operand : call.getOperands()) {
@@ -388,8 +391,7 @@ final class Relations {
   }
 
   /** LAG and LEAD, which take a value, a row offset and a default. */
-  private static WindowCall neighbour(
-      Window.RexWinAggCall call, List<Expression> a, int direction) {
+  private WindowCall neighbour(Window.RexWinAggCall call, List<Expression> a, int direction) {
     Expression value = a.getFirst();
     Object distance = 1L;
     if (a.size() > 1) {
@@ -404,10 +406,10 @@ final class Relations {
     Expression otherwise = a.size() > 2 ? a.get(2) : new Literal(value.type(), null);
     Type type = Expressions.choose(List.of(new Branch(Expressions.TRUE, value)), otherwise).type();
     return new WindowCall.Neighbour(
-        Expressions.cast(value, type), direction * rows, Scalars.implicitCast(otherwise, type));
+        Expressions.cast(value, type), direction * rows, scalars.implicitCast(otherwise, type));
   }
 
-  private static Frame.Bound bound(
+  private Frame.Bound bound(
       RexWindowBound bound, Window.Group group, List<Expression> inputs, Plan input) {
     RexNode offset = bound.getOffset();
     if (offset == null) {
@@ -430,9 +432,15 @@ final class Relations {
     SortKey key = keys(group.orderKeys, input).getFirst();
     by = bound.isPreceding() == key.descending() ? by : Expressions.call(Function.NEGATE, by);
     SqlTypeName unit = offset.getType().getSqlTypeName();
+    ZoneId zone = scalars.settings().zone();
+    if (key.value().type().equals(Type.TIMESTAMPTZ)
+        && !(zone instanceof ZoneOffset)
+        && (unit.isYearMonth() || n.longValue() >= Times.DAY_MICROS / 1000)) {
+      throw Scalars.unsupported("a frame of days in a time zone whose offset changes");
+    }
     Expression limit =
         SqlTypeName.INTERVAL_TYPES.contains(unit)
-            ? TimeFunctions.add(unit.isYearMonth() ? "MONTH" : "MILLISECOND", by, key.value())
+            ? TimeFunctions.add(unit.isYearMonth() ? "MONTH" : "MILLISECOND", by, key.value(), zone)
             : Expressions.call(Function.ADD, key.value(), by);
     return new Frame.Value(Expressions.cast(key.value(), limit.type()), limit);
   }
@@ -549,7 +557,7 @@ final class Relations {
   private Plan series(RexCall call) {
     List<Expression> a = new ArrayList<>();
     call.getOperands().forEach(operand -> a.add(scalars.translate(operand, List.of())));
-    return series.of(call.getOperator(), a);
+    return series.of(call.getOperator(), a, scalars.settings());
   }
 
   /** Translates a VALUES list into a scan of a temporary table. */

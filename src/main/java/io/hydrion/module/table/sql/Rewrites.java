@@ -2,12 +2,15 @@ package io.hydrion.module.table.sql;
 
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.TimeZones;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.util.Bytes;
+import java.math.BigDecimal;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
+import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.sql.JoinConditionType;
 import org.apache.calcite.sql.JoinType;
 import org.apache.calcite.sql.SqlBasicCall;
@@ -16,7 +19,6 @@ import org.apache.calcite.sql.SqlCall;
 import org.apache.calcite.sql.SqlCharStringLiteral;
 import org.apache.calcite.sql.SqlDataTypeSpec;
 import org.apache.calcite.sql.SqlDynamicParam;
-import org.apache.calcite.sql.SqlIntervalQualifier;
 import org.apache.calcite.sql.SqlJoin;
 import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlLiteral;
@@ -24,12 +26,12 @@ import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlNodeList;
 import org.apache.calcite.sql.SqlNumericLiteral;
 import org.apache.calcite.sql.SqlOrderBy;
+import org.apache.calcite.sql.SqlTypeNameSpec;
 import org.apache.calcite.sql.SqlUnknownLiteral;
 import org.apache.calcite.sql.SqlUtil;
 import org.apache.calcite.sql.fun.SqlCase;
 import org.apache.calcite.sql.fun.SqlStdOperatorTable;
 import org.apache.calcite.sql.parser.SqlParserPos;
-import org.apache.calcite.sql.type.SqlTypeName;
 import org.jspecify.annotations.Nullable;
 
 /** Replaces parsed expressions by calls of our own functions, before Calcite validates them. */
@@ -107,11 +109,21 @@ final class Rewrites {
     if (node instanceof SqlUnknownLiteral literal) {
       return Literals.time(literal);
     }
+    if (node instanceof SqlNumericLiteral number && !number.isExact()) {
+      // A literal with an exponent is a decimal too.
+      return ScalarFunctions.createCall(
+          "$NUMERIC",
+          position,
+          List.of(
+              SqlLiteral.createCharString(
+                  number.getValueAs(BigDecimal.class).toString(), position)));
+    }
     if (parent.getKind() == SqlKind.LIKE
         && node instanceof SqlCharStringLiteral text
-        && "".equals(text.toValue())) {
-      // Calcite fails on ESCAPE '' unless a call hides the constant.
-      return ScalarFunctions.createCall("LTRIM", position, List.of(node));
+        && (text.getValueAs(String.class).isEmpty()
+            || text.getValueAs(String.class).contains("\\"))) {
+      // Calcite fails on ESCAPE '', and simplifies \%% to \%, unless a call hides the constant.
+      return ScalarFunctions.createCall("$TEXT", position, List.of(node));
     }
     if (node instanceof SqlJoin join) {
       return commaLast(join);
@@ -128,11 +140,13 @@ final class Rewrites {
           call.operand(1) instanceof SqlNodeList list
               ? inArray(call, list)
               : parent.getKind() == SqlKind.CAST ? null : Subqueries.hide(call);
-      case POSIX_REGEX_CASE_SENSITIVE -> regexMatch(call, "s");
-      case POSIX_REGEX_CASE_INSENSITIVE -> regexMatch(call, "is");
+      case POSIX_REGEX_CASE_SENSITIVE -> regexMatch(call, "");
+      case POSIX_REGEX_CASE_INSENSITIVE -> regexMatch(call, "i");
       case TABLESAMPLE -> SampleClauses.expand(call, parent);
       case CAST ->
-          call.operandCount() == 2 ? cast(call.operand(0), call.operand(1), position) : null;
+          call.operandCount() == 2 && call.operand(1) instanceof SqlDataTypeSpec
+              ? cast(call.operand(0), call.operand(1), position)
+              : null;
       case ROW ->
           parent instanceof SqlBasicCall count
                   && count.getOperator().getName().equalsIgnoreCase("COUNT")
@@ -142,14 +156,11 @@ final class Rewrites {
       case ITEM ->
           call.operand(1) instanceof SqlBasicCall type
                   && type.getKind() == SqlKind.CAST
+                  && type.operand(1) instanceof SqlDataTypeSpec
                   && SqlUtil.isNullLiteral(type.operand(0), false)
               ? cast(call.operand(0), type.operand(1), position)
-              : arrow(call);
-      case EXTRACT ->
-          call.operand(0) instanceof SqlIntervalQualifier unit
-                  && Operators.unit(unit).equals("EPOCH")
-              ? epoch(call.operand(1), position)
-              : null;
+              : operator(call);
+      case EXTRACT -> extract(Operators.unit(call.operand(0)), call.operand(1), position);
       case OTHER_FUNCTION -> function(call, parent);
       // The table alias of a series function such as generate_series also names its column.
       case AS ->
@@ -189,10 +200,16 @@ final class Rewrites {
       case "IF/3" ->
           SqlCase.createSwitched(
               position, null, SqlNodeList.of(a.get(0)), SqlNodeList.of(a.get(1)), a.get(2));
-      case "ROUND/1", "ROUND/2" -> roundedNumeric(call);
+      case "REGEXP_MATCHES/2", "REGEXP_MATCHES/3" ->
+          throw SqlState.FEATURE_NOT_SUPPORTED.error(
+              "REGEXP_MATCHES would return arrays: use REGEXP_LIKE, ~ or REGEXP_EXTRACT");
+      case "TIMEZONE/2" -> atTimeZone(a.get(1), a.get(0), position);
       case "RANDOM/0" -> RandomCalls.at(position);
       case "EPOCH/1" -> epoch(a.getFirst(), position);
-      case "DATE_PART/2" -> isEpochOfInterval(call) ? epoch(a.get(1), position) : null;
+      case "DATE_PART/2" ->
+          isEpochOfInterval(call)
+              ? Operators.cast(epoch(a.get(1), position), Type.F64, position)
+              : null;
       case "DATE_ADD/2" -> interval(a.get(1), name).addTo(a.get(0), position);
       case "TIME_BUCKET/2" ->
           Operators.TIME_BUCKET.createCall(position, interval(a.get(0), name).length(), a.get(1));
@@ -205,39 +222,47 @@ final class Rewrites {
     };
   }
 
-  /** Creates a cast. As in PostgreSQL, one to NUMERIC without a precision does not round. */
+  /**
+   * Creates a cast. One to NUMERIC without a precision does not round, and one to VARCHAR(n)
+   * truncates.
+   */
   private static SqlNode cast(SqlNode value, SqlNode type, SqlParserPos position) {
-    boolean keepsDigits =
-        type instanceof SqlDataTypeSpec spec
-            && spec.getTypeName().toString().equalsIgnoreCase("NUMERIC")
-            && !SqlUtil.isNullLiteral(value, false);
-    return keepsDigits
-        ? ScalarFunctions.createCall("$NUMERIC", position, List.of(value))
-        : SqlStdOperatorTable.CAST.createCall(position, value, type);
+    SqlTypeNameSpec name = ((SqlDataTypeSpec) type).getTypeNameSpec();
+    if (Operators.isPlainNumeric(name) && !SqlUtil.isNullLiteral(value, false)) {
+      return ScalarFunctions.createCall("$NUMERIC", position, List.of(value));
+    }
+    SqlCall cast = SqlStdOperatorTable.CAST.createCall(position, value, type);
+    if (name instanceof SqlBasicTypeNameSpec text
+        && text.getTypeName().getSimple().equals("VARCHAR")
+        && text.getPrecision() != RelDataType.PRECISION_NOT_SPECIFIED) {
+      SupportedSyntax.checkCast(cast);
+      return ScalarFunctions.createCall(
+          "LEFT",
+          position,
+          List.of(
+              Operators.cast(value, Type.TEXT, position),
+              SqlLiteral.createExactNumeric(Integer.toString(text.getPrecision()), position)));
+    }
+    return cast;
   }
 
-  /**
-   * Turns PostgreSQL's idiom {@code ROUND(x::NUMERIC, 2)} into a cast to a decimal, so that the
-   * result is exact even for a float. With more than six digits, too few would be left before the
-   * point.
-   */
-  private static @Nullable SqlNode roundedNumeric(SqlBasicCall round) {
-    SqlNode value = round.operand(0);
-    String digits =
-        round.operandCount() == 1
-            ? "0"
-            : round.operand(1) instanceof SqlNumericLiteral n ? n.toValue() : "";
-    if (!digits.matches("[0-6]")
-        || !value.isA(Set.of(SqlKind.CAST, SqlKind.ITEM))
-        || !(rewrite(value, round) instanceof SqlCall cast)
-        || !cast.getOperator().getName().equals("$NUMERIC")) {
-      return null;
-    }
-    SqlParserPos position = round.getParserPosition();
-    var type =
-        new SqlBasicTypeNameSpec(
-            SqlTypeName.DECIMAL, Type.MAX_PRECISION, Integer.parseInt(digits), position);
-    return SqlStdOperatorTable.CAST.createCall(position, cast, new SqlDataTypeSpec(type, position));
+  private static SqlNode extract(String unit, SqlNode from, SqlParserPos position) {
+    return unit.equals("EPOCH")
+        ? epoch(from, position)
+        : Operators.EXTRACT.createCall(position, SqlLiteral.createCharString(unit, position), from);
+  }
+
+  /** Creates AT TIME ZONE. An interval as the zone is an offset that counts eastwards. */
+  private static SqlNode atTimeZone(SqlNode time, SqlNode zone, SqlParserPos position) {
+    Interval offset = Interval.of(zone);
+    return Operators.TIMEZONE.createCall(
+        position,
+        offset == null
+            ? zone
+            : SqlLiteral.createCharString(TimeZones.settingName(offset.asOffset()), position),
+        time instanceof SqlCharStringLiteral
+            ? Operators.cast(time, Type.TIMESTAMPTZ, position)
+            : time);
   }
 
   /**
@@ -251,7 +276,7 @@ final class Rewrites {
     }
     SqlNode match =
         ScalarFunctions.createCall(
-            "REGEXP_MATCHES",
+            "REGEXP_LIKE",
             position,
             List.of(
                 call.operand(0), call.operand(1), SqlLiteral.createCharString(options, position)));
@@ -391,8 +416,8 @@ final class Rewrites {
     }
     return isInterval(from)
         ? SqlStdOperatorTable.DIVIDE.createCall(
-            position, length(from), SqlLiteral.createExactNumeric("1000000", position))
-        : Operators.DATE_PART.createCall(
+            position, length(from), SqlLiteral.createExactNumeric("1000000.0", position))
+        : Operators.EXTRACT.createCall(
             position, SqlLiteral.createCharString("EPOCH", position), from);
   }
 
@@ -441,13 +466,18 @@ final class Rewrites {
         : ours;
   }
 
-  /** Completes the rewrite of a JSON operator that {@link PostgresSyntax} has begun. */
-  private static @Nullable SqlNode arrow(SqlCall subscript) {
-    return subscript.operand(1) instanceof SqlBasicCall path
-            && path.getOperator().getName().startsWith("JSON_EXTRACT")
-            && path.operandCount() == 1
-        ? path.getOperator()
-            .createCall(subscript.getParserPosition(), subscript.operand(0), path.operand(0))
+  /** Completes the rewrite of an operator that {@link PostgresSyntax} has made a subscript. */
+  private static @Nullable SqlNode operator(SqlCall subscript) {
+    if (!(subscript.operand(1) instanceof SqlBasicCall call) || call.operandCount() != 1) {
+      return null;
+    }
+    SqlParserPos position = subscript.getParserPosition();
+    String name = call.getOperator().getName();
+    if (name.equals("TIMEZONE")) {
+      return atTimeZone(subscript.operand(0), call.operand(0), position);
+    }
+    return name.contains("JSON_")
+        ? call.getOperator().createCall(position, subscript.operand(0), call.operand(0))
         : null;
   }
 }

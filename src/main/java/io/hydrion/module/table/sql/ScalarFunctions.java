@@ -6,7 +6,10 @@ import static org.apache.calcite.sql.type.SqlTypeName.TIMESTAMP;
 import static org.apache.calcite.sql.type.SqlTypeName.VARCHAR;
 
 import io.hydrion.module.table.data.Comparison;
+import io.hydrion.module.table.data.Decimals;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.TimeSettings;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Branch;
@@ -16,6 +19,7 @@ import io.hydrion.module.table.expression.Function;
 import io.hydrion.module.table.expression.Rewriter;
 import io.hydrion.module.table.expression.RowFunction;
 import io.hydrion.module.table.expression.RowFunctions;
+import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.module.table.expression.TextFormats;
 import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.SourceText;
@@ -41,6 +45,7 @@ import org.apache.calcite.sql.type.ReturnTypes;
 import org.apache.calcite.sql.type.SqlOperandCountRanges;
 import org.apache.calcite.sql.type.SqlOperandTypeChecker;
 import org.apache.calcite.sql.type.SqlReturnTypeInference;
+import org.apache.calcite.sql.type.SqlTypeFamily;
 import org.apache.calcite.sql.type.SqlTypeName;
 import org.apache.calcite.sql.type.SqlTypeUtil;
 import org.jspecify.annotations.Nullable;
@@ -55,12 +60,19 @@ final class ScalarFunctions {
     Expression of(List<Expression> a);
   }
 
+  /** A {@link Translation} that depends on the session's settings. */
+  interface InSession {
+    Expression of(List<Expression> a, TimeSettings settings);
+  }
+
   /**
    * A registered SQL function.
    *
    * @param operator its Calcite declaration, or null to use Calcite's standard operator
    */
-  private record Row(@Nullable SqlOperator operator, Translation translation) {}
+  private record Row(@Nullable SqlOperator operator, InSession translation) {}
+
+  private static final int PADDED_DIGITS_MAX = 6;
 
   /** The scalar functions, by upper-case name. Not modified after class initialization. */
   private static final Map<String, Row> ROWS = new HashMap<>();
@@ -76,21 +88,29 @@ final class ScalarFunctions {
   private ScalarFunctions() {}
 
   private static void addNumbers() {
-    standard("ABS ROUND SQRT EXP LN LOG10 POWER");
-    add(Operators.DIVIDE, call(Function.DIVIDE));
+    standard("ROUND", ScalarFunctions::round);
+    standard("ABS SQRT EXP LN LOG10 POWER");
+
     add(Operators.REMAINDER, call(Function.MODULO));
     add(
         SqlBasicFunction.create("MOD", Operators.REMAINDER_TYPE, OperandTypes.NUMERIC_NUMERIC)
             .withOperandTypeInference(InferTypes.FIRST_KNOWN),
         call(Function.MODULO));
-    add(
-        SqlBasicFunction.create("SIGN", ReturnTypes.BIGINT_NULLABLE, OperandTypes.NUMERIC),
-        a -> Expressions.cast(Expressions.call(Function.SIGN, a), Type.I64));
+    add(Function.SIGN, ReturnTypes.ARG0, 1, DOUBLE);
+    for (String name : List.of("GCD", "LCM")) {
+      add(
+          name,
+          RowFunctions.find(name).orElseThrow()::call,
+          ReturnTypes.LEAST_RESTRICTIVE,
+          2,
+          BIGINT,
+          BIGINT);
+    }
     add("POW", call(Function.POWER), ReturnTypes.DOUBLE, 2, DOUBLE, DOUBLE);
     add("LOG", ScalarFunctions::log, ReturnTypes.DOUBLE_FORCE_NULLABLE, 1, DOUBLE, DOUBLE);
     add("TRUNC", ScalarFunctions::trunc, ReturnTypes.ARG0, 1, DOUBLE, BIGINT);
-    add(extreme("GREATEST"), Expressions::greatest);
-    add(extreme("LEAST"), Expressions::least);
+    add(extreme("GREATEST"), unified(Expressions::greatest));
+    add(extreme("LEAST"), unified(Expressions::least));
   }
 
   private static void addTexts() {
@@ -106,7 +126,7 @@ final class ScalarFunctions {
     add(
         SqlBasicFunction.create("OCTET_LENGTH", ReturnTypes.INTEGER_NULLABLE, OperandTypes.STRING),
         ScalarFunctions::bytes);
-    add(SqlLibraryOperators.CONCAT_FUNCTION_WITH_NULL, call(Function.CONCAT));
+    add(SqlLibraryOperators.CONCAT_FUNCTION_WITH_NULL, printed(call(Function.CONCAT)));
     add(SqlLibraryOperators.STARTS_WITH, call(Function.STARTS_WITH));
     add(SqlLibraryOperators.ENDS_WITH, call(Function.ENDS_WITH));
     add(part("LEFT", OperandTypes.STRING_INTEGER), call(Function.LEFT));
@@ -114,8 +134,12 @@ final class ScalarFunctions {
     add(part("SUBSTR", OperandTypes.STRING_INTEGER_OPTIONAL_INTEGER), call(Function.SUBSTRING));
     add(
         part("CONCAT_WS", OperandTypes.variadic(SqlOperandCountRanges.from(2))),
-        ScalarFunctions::concatWithSeparator);
-    add(part("FORMAT", OperandTypes.ONE_OR_MORE), TextFormats::format);
+        printed(ScalarFunctions::concatWithSeparator));
+    add(part("FORMAT", OperandTypes.ONE_OR_MORE), printed(TextFormats::format));
+    add(
+        part("CONVERT_FROM", OperandTypes.family(SqlTypeFamily.BINARY, SqlTypeFamily.CHARACTER)),
+        ScalarFunctions::decode);
+    add("ASCII", RowFunctions.find("ASCII").orElseThrow()::call, ReturnTypes.INTEGER, 1, VARCHAR);
     add(part("PRINTF", OperandTypes.ONE_OR_MORE), TextFormats::printf);
     add("LEN", call(Function.LENGTH), ReturnTypes.BIGINT, 1, VARCHAR);
     add("STRLEN", ScalarFunctions::bytes, ReturnTypes.BIGINT, 1, VARCHAR);
@@ -125,27 +149,36 @@ final class ScalarFunctions {
     add("REGEXP_LIKE", call(Function.REGEXP_MATCHES), truth, 2, VARCHAR, VARCHAR, VARCHAR);
     add(Function.LTRIM, text, 1, VARCHAR, VARCHAR);
     add(Function.RTRIM, text, 1, VARCHAR, VARCHAR);
-    add(Function.STRPOS, ReturnTypes.BIGINT, 2, VARCHAR, VARCHAR);
+    add(Function.STRPOS, ReturnTypes.INTEGER, 2, VARCHAR, VARCHAR);
     add(Function.CONTAINS, truth, 2, VARCHAR, VARCHAR);
     add(Function.SPLIT_PART, text, 3, VARCHAR, VARCHAR, BIGINT);
-    add(Function.REGEXP_MATCHES, truth, 2, VARCHAR, VARCHAR, VARCHAR);
+
     add(Function.REGEXP_FULL_MATCH, truth, 2, VARCHAR, VARCHAR, VARCHAR);
     add(Function.REGEXP_EXTRACT, text, 2, VARCHAR, VARCHAR, BIGINT, VARCHAR);
     add(Function.REGEXP_REPLACE, text, 3, VARCHAR, VARCHAR, VARCHAR, VARCHAR);
   }
 
   private static void addTimes() {
+    add(Operators.DATE_TRUNC, ScalarFunctions::dateTrunc);
     add(
-        Operators.DATE_TRUNC,
-        a ->
-            a.getFirst().equals(new Literal(Type.TEXT, null))
-                ? new Literal(Type.TIMESTAMP, null)
-                : TimeFunctions.truncate(unit(a), a.get(1)));
-    add(Operators.DATE_PART, a -> TimeFunctions.extract(unit(a), a.get(1)));
-    add(Operators.TIMESTAMPADD, a -> TimeFunctions.add(unit(a), a.get(1), a.get(2)));
-    add(Operators.EPOCH_OF_MINUS, a -> TimeFunctions.epochOfMinus(a.get(0), a.get(1)));
-    add(Operators.TIME_BUCKET, a -> TimeFunctions.bucket(a.get(0), a.get(1)));
-    Translation whole = a -> TimeFunctions.difference(unit(a), a.get(1), a.get(2));
+        Operators.TIMEZONE,
+        (a, settings) -> SqlCasts.atTimeZone(instantIfDate(a.get(1), settings), a.get(0)));
+    add(
+        Operators.EXTRACT,
+        (a, settings) -> TimeFunctions.extract(unit(a), a.get(1), settings.zone()));
+    add(
+        Operators.DATE_PART,
+        (a, settings) ->
+            Expressions.cast(TimeFunctions.extract(unit(a), a.get(1), settings.zone()), Type.F64));
+    add(
+        Operators.TIMESTAMPADD,
+        (a, settings) -> TimeFunctions.add(unit(a), a.get(1), a.get(2), settings.zone()));
+    add(
+        Operators.EPOCH_OF_MINUS,
+        (a, settings) -> TimeFunctions.epochOfMinus(a.get(0), a.get(1), settings));
+    add(Operators.TIME_BUCKET, (a, settings) -> TimeFunctions.bucket(a.get(0), a.get(1)));
+    InSession whole =
+        (a, settings) -> TimeFunctions.difference(unit(a), a.get(1), a.get(2), settings);
     Translation begun = a -> TimeFunctions.boundaries(unit(a), a.get(1), a.get(2));
     add(Operators.TIMESTAMPDIFF, whole);
     add(Operators.difference("DATE_SUB"), whole);
@@ -158,10 +191,10 @@ final class ScalarFunctions {
             "EPOCH_MS",
             ScalarFunctions::epochMillisType,
             OperandTypes.DATETIME.or(OperandTypes.INTEGER)),
-        a -> TimeFunctions.epochMillis(a.getFirst()));
+        (a, settings) -> TimeFunctions.epochMillis(a.getFirst()));
     add(
         "TO_DATE",
-        a -> Expressions.cast(toTimestamp(a), Type.DATE),
+        a -> Expressions.cast(byTemplate(a), Type.DATE),
         ReturnTypes.DATE,
         2,
         VARCHAR,
@@ -169,14 +202,17 @@ final class ScalarFunctions {
     add(
         SqlBasicFunction.create(
                 "TO_TIMESTAMP",
-                call -> ((SqlTypes) call.getTypeFactory()).of(Type.TIMESTAMP, true),
+                call -> Operators.type(call, Type.TIMESTAMPTZ),
                 OperandTypes.NUMERIC.or(OperandTypes.STRING_STRING))
             .withOperandTypeInference(
                 (call, result, inferred) ->
                     Operators.parameters(
                             inferred.length == 1 ? List.of(DOUBLE) : List.of(VARCHAR, VARCHAR))
                         .inferOperandTypes(call, result, inferred)),
-        ScalarFunctions::toTimestamp);
+        (a, settings) ->
+            a.size() == 1
+                ? RowFunctions.find("TO_TIMESTAMP").orElseThrow().call(a)
+                : SqlCasts.toInstant(byTemplate(a), settings.zone()));
     add("WEEKOFYEAR", field("WEEK"), ReturnTypes.BIGINT, 1, TIMESTAMP);
     add("WEEKDAY", field("DOW"), ReturnTypes.BIGINT, 1, TIMESTAMP);
     for (String unit : List.of("DAY", "ISODOW", "ISOYEAR")) {
@@ -188,7 +224,8 @@ final class ScalarFunctions {
   private static void addInternal() {
     add(
         part("$ROW_KEY", OperandTypes.ONE_OR_MORE).withReturnTypeInference(ReturnTypes.VARCHAR),
-        TextFormats::rowKey);
+        (a, settings) -> TextFormats.rowKey(a));
+    add("$TEXT", List::getFirst, ReturnTypes.VARCHAR, 1, VARCHAR);
     add(
         SqlBasicFunction.create(
             "$IN_ARRAY", ReturnTypes.BOOLEAN_FORCE_NULLABLE, OperandTypes.ANY_ANY),
@@ -208,11 +245,47 @@ final class ScalarFunctions {
   }
 
   private static void standard(String name, Translation translation) {
-    ROWS.put(name, new Row(null, translation));
+    ROWS.put(name, new Row(null, local(translation)));
   }
 
   private static void add(SqlOperator operator, Translation translation) {
+    add(operator, local(translation));
+  }
+
+  private static void add(SqlOperator operator, InSession translation) {
     ROWS.put(operator.getName(), new Row(operator, translation));
+  }
+
+  /** Passes each TIMESTAMPTZ argument as the time in the session's zone. */
+  private static InSession local(Translation translation) {
+    return (a, settings) ->
+        translation.of(a.stream().map(value -> SqlCasts.toLocal(value, settings.zone())).toList());
+  }
+
+  /** Passes the arguments as the texts that a client would receive for them. */
+  private static InSession printed(Translation translation) {
+    return (a, settings) ->
+        translation.of(
+            a.stream()
+                .map(
+                    value -> {
+                      Expression text = SqlCasts.cast(value, Type.TEXT, settings);
+                      return value.type().equals(Type.BOOL)
+                          ? Expressions.call(Function.LEFT, text, Expressions.literal(1))
+                          : text;
+                    })
+                .toList());
+  }
+
+  /** Converts the arguments to TIMESTAMPTZ if one of them has that type. */
+  private static InSession unified(Translation translation) {
+    return (a, settings) ->
+        translation.of(
+            a.stream().noneMatch(value -> value.type().equals(Type.TIMESTAMPTZ))
+                ? a
+                : a.stream()
+                    .map(value -> SqlCasts.cast(value, Type.TIMESTAMPTZ, settings))
+                    .toList());
   }
 
   private static void add(
@@ -258,9 +331,10 @@ final class ScalarFunctions {
    */
   private static RelDataType numericType(SqlOperatorBinding call) {
     RelDataType from = call.getOperandType(0);
-    return SqlTypeUtil.isNumeric(from)
-        ? from
-        : ((SqlTypes) call.getTypeFactory()).of(Type.decimal(Type.MAX_PRECISION, 0), true);
+    SqlTypes types = (SqlTypes) call.getTypeFactory();
+    return SqlTypeUtil.isIntType(from)
+        ? types.wholeDecimal(from.isNullable())
+        : SqlTypeUtil.isDecimal(from) ? from : types.of(Type.NUMERIC, from.isNullable());
   }
 
   /** Creates the syntax node for a call of a registered function. */
@@ -275,7 +349,7 @@ final class ScalarFunctions {
   }
 
   /** The translation of the function with an upper-case name, if there is one. */
-  static @Nullable Translation find(String name) {
+  static @Nullable InSession find(String name) {
     Row row = ROWS.get(name);
     return row == null ? null : row.translation;
   }
@@ -287,7 +361,7 @@ final class ScalarFunctions {
   }
 
   private static Translation field(String unit) {
-    return a -> TimeFunctions.extract(unit, a.getFirst());
+    return a -> TimeFunctions.field(unit, a.getFirst());
   }
 
   private static String unit(List<Expression> a) {
@@ -298,22 +372,61 @@ final class ScalarFunctions {
     return Expressions.call(Function.LENGTH, Expressions.cast(a.getFirst(), Type.BYTES));
   }
 
-  /**
-   * Converts to a number without rounding: a constant text is read like a literal, and any other as
-   * an F64.
-   */
-  private static Expression numeric(List<Expression> a) {
+  /** Converts to a decimal without rounding. A constant text is read like a literal. */
+  private static Expression numeric(List<Expression> a, TimeSettings settings) {
     Expression value = a.getFirst();
     if (value instanceof Literal constant
         && constant.value() instanceof byte[] text
-        && Bytes.string(text).matches("[+-]?\\d{1,999}(\\.\\d{0,999})?")) {
+        && Bytes.string(text).matches("[+-]?\\d{1,999}(\\.\\d{0,999})?([eE][+-]?\\d{1,3})?")) {
       return Parameters.exact(new BigDecimal(Bytes.string(text)));
     }
-    return value.type().isNumber() ? value : Expressions.explicitCast(value, Type.F64);
+    return value.type().isNumber() && !value.type().isFloat()
+        ? value
+        : SqlCasts.cast(value, Type.NUMERIC, settings);
+  }
+
+  /**
+   * Translates ROUND. A rounded decimal has the given number of digits after the point, unless they
+   * are so many that too few would be left before it.
+   */
+  private static Expression round(List<Expression> a) {
+    Expression rounded = Expressions.call(Function.ROUND, a);
+    return !rounded.type().equals(Type.F64)
+            && a.size() == 2
+            && a.get(1) instanceof Literal digits
+            && digits.value() instanceof Long n
+            && n > 0
+            && n <= PADDED_DIGITS_MAX
+        ? Expressions.cast(rounded, Type.decimal(Type.MAX_PRECISION, n.intValue()))
+        : rounded;
+  }
+
+  /** Where a function has no variant for a DATE, PostgreSQL takes it for a TIMESTAMPTZ. */
+  private static Expression instantIfDate(Expression time, TimeSettings settings) {
+    return time.type().equals(Type.TIMESTAMP)
+        ? time
+        : SqlCasts.cast(time, Type.TIMESTAMPTZ, settings);
+  }
+
+  private static Expression dateTrunc(List<Expression> a, TimeSettings settings) {
+    Expression time = instantIfDate(a.get(1), settings);
+    return a.getFirst().equals(new Literal(Type.TEXT, null))
+        ? new Literal(time.type(), null)
+        : TimeFunctions.truncate(unit(a), time, settings.zone());
+  }
+
+  /** Translates CONVERT_FROM, which reads BYTES as a text. */
+  private static Expression decode(List<Expression> a) {
+    if (!(a.get(1) instanceof Literal encoding)
+        || !(encoding.value() instanceof byte[] name)
+        || !Bytes.string(name).matches("(?i)UTF-?8")) {
+      throw SqlState.FEATURE_NOT_SUPPORTED.error("the only encoding is 'UTF8'");
+    }
+    return Expressions.cast(a.getFirst(), Type.TEXT);
   }
 
   /** Tests whether a value is in a constant array, which is given as text. */
-  private static Expression inArray(List<Expression> a) {
+  private static Expression inArray(List<Expression> a, TimeSettings settings) {
     if (!(a.getLast() instanceof Literal array) || !array.type().equals(Type.TEXT)) {
       throw Scalars.unsupported("ANY or ALL of a single value");
     }
@@ -326,16 +439,15 @@ final class ScalarFunctions {
       list.add(
           element == null
               ? new Literal(type, null)
-              : Parameters.of(List.of(element)).operand(0, type));
+              : type.isTime()
+                  ? SourceText.literal(element, type, settings)
+                  : Parameters.of(List.of(element)).operand(0, type));
     }
     return list.isEmpty() ? Expressions.FALSE : Expressions.in(a.getFirst(), list);
   }
 
-  /** Translates {@code TO_TIMESTAMP(seconds)}, and {@code TO_TIMESTAMP(text, template)}. */
-  private static Expression toTimestamp(List<Expression> a) {
-    if (a.size() == 1) {
-      return RowFunctions.find("TO_TIMESTAMP").orElseThrow().call(a);
-    }
+  /** Reads a text as a TIMESTAMP by a template of TO_TIMESTAMP or TO_DATE. */
+  private static Expression byTemplate(List<Expression> a) {
     String format =
         a.get(1) instanceof Literal literal && literal.value() instanceof byte[] template
             ? Bytes.upper(Bytes.string(template))
@@ -387,7 +499,7 @@ final class ScalarFunctions {
           "TRUNC needs a constant number of digits, 0 to %d", Type.MAX_PRECISION);
     }
     if (value.type().isFloat()) {
-      Expression factor = Expressions.literal(Math.pow(10, n.doubleValue()));
+      Expression factor = Expressions.literal(Decimals.power(n.intValue()));
       Expression scaled = Expressions.call(Function.MULTIPLY, value, factor);
       // Leave values above 2^52 unchanged: they have no fractional part, and scaling them might
       // overflow.

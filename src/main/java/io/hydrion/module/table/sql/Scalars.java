@@ -3,6 +3,7 @@ package io.hydrion.module.table.sql;
 import io.hydrion.module.table.data.Comparison;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.TimeSettings;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Branch;
@@ -10,6 +11,7 @@ import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.Function;
 import io.hydrion.module.table.expression.Rewriter;
+import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.util.Bytes;
@@ -66,6 +68,7 @@ final class Scalars {
   private final Parameters parameters;
   private final List<Integer> indexes;
   private final Literal now;
+  private final TimeSettings settings;
   private final Map<Integer, Integer> uses = new HashMap<>();
   private long expandedBytes;
   private int depth;
@@ -76,10 +79,15 @@ final class Scalars {
    * @param indexes the index of the parameter for each placeholder
    */
   Scalars(RexBuilder builder, Parameters parameters, List<Integer> indexes, long now) {
-    this.now = new Literal(Type.TIMESTAMP, now);
+    this.now = new Literal(Type.TIMESTAMPTZ, now);
+    settings = parameters.settings();
     this.builder = builder;
     this.indexes = indexes;
     this.parameters = parameters;
+  }
+
+  TimeSettings settings() {
+    return settings;
   }
 
   /** Translates an expression over the given columns. */
@@ -130,7 +138,14 @@ final class Scalars {
     return switch (type.kind()) {
       case BOOL -> RexLiteral.booleanValue(literal) ? Expressions.TRUE : Expressions.FALSE;
       case I32, I64 -> Expressions.literal(value(literal, BigDecimal.class).longValueExact());
-      case F32, F64 -> Expressions.literal(value(literal, Double.class));
+      case F32 ->
+          (Literal) Expressions.cast(Expressions.literal(value(literal, Double.class)), type);
+      case F64 -> Expressions.literal(value(literal, Double.class));
+      case NUMERIC -> {
+        BigDecimal number = value(literal, BigDecimal.class).stripTrailingZeros();
+        yield Expressions.literal(number.setScale(Math.max(0, number.scale())));
+      }
+      case TIMESTAMPTZ -> throw unsupported(literal.toString());
       case DECIMAL -> Expressions.literal(value(literal, BigDecimal.class));
       case DATE -> new Literal(type, (long) value(literal, Integer.class));
       case TIMESTAMP -> Expressions.literal(type, value(literal, TimestampString.class).toString());
@@ -144,12 +159,12 @@ final class Scalars {
   }
 
   /** Casts an expression. A constant text is read as it is in an INSERT. */
-  static Expression implicitCast(Expression e, Type target) {
+  Expression implicitCast(Expression e, Type target) {
     return e.type().equals(Type.TEXT)
             && e instanceof Literal constant
             && constant.value() instanceof byte[] text
-        ? SourceText.literal(new String(text, StandardCharsets.UTF_8), target)
-        : Expressions.cast(e, target);
+        ? SourceText.literal(new String(text, StandardCharsets.UTF_8), target, settings)
+        : SqlCasts.cast(e, target, settings);
   }
 
   private Literal parameter(RexDynamicParam placeholder, Type context) {
@@ -198,11 +213,15 @@ final class Scalars {
       case SEARCH:
         return search(call, columns);
       case EXTRACT:
-        return TimeFunctions.extract(unit(call, 0), translate(call.getOperands().get(1), columns));
+        // Only functions such as YEAR and SECOND get here; see Operators.EXTRACT.
+        return TimeFunctions.field(
+            unit(call, 0),
+            SqlCasts.toLocal(translate(call.getOperands().get(1), columns), settings.zone()));
       case FLOOR:
         if (call.getOperands().size() == 2) {
           Expression time = translate(call.getOperands().getFirst(), columns);
-          return Expressions.cast(TimeFunctions.truncate(unit(call, 1), time), time.type());
+          return Expressions.cast(
+              TimeFunctions.truncate(unit(call, 1), time, settings.zone()), time.type());
         }
         break;
       case TRIM:
@@ -211,7 +230,15 @@ final class Scalars {
         break;
     }
     if (call.getOperator().equals(SqlStdOperatorTable.CONCAT)) {
-      return Expressions.concat(all(chain(call), columns));
+      List<Expression> parts = all(chain(call), columns);
+      if (parts.stream().anyMatch(part -> part.type().equals(Type.BYTES))) {
+        throw unsupported("|| of BYTES");
+      }
+      return Expressions.concat(
+          parts.stream().map(part -> SqlCasts.cast(part, Type.TEXT, settings)).toList());
+    }
+    if (call.getOperator().equals(Operators.DIVIDE)) {
+      return divide(call, all(call.getOperands(), columns));
     }
     List<Expression> a = all(call.getOperands(), columns);
     return switch (call.getKind()) {
@@ -239,7 +266,7 @@ final class Scalars {
       case PLUS -> Expressions.call(Function.ADD, a);
       case MINUS -> Expressions.call(Function.SUBTRACT, a);
       case TIMES -> Expressions.call(Function.MULTIPLY, a);
-      case DIVIDE -> Expressions.call(Function.DIVIDE, a);
+      case DIVIDE -> divide(call, a);
       case MOD -> Expressions.call(Function.MODULO, a);
       case MINUS_PREFIX -> Expressions.call(Function.NEGATE, a);
       case PLUS_PREFIX -> a.getFirst();
@@ -251,31 +278,39 @@ final class Scalars {
   }
 
   /**
+   * Translates a division. Its type decides whether it truncates, since the engine also keeps some
+   * decimals as integers.
+   */
+  private static Expression divide(RexCall call, List<Expression> a) {
+    if (!a.stream().allMatch(operand -> operand.type().isInteger())) {
+      return Expressions.call(Function.DIVIDE, a);
+    }
+    return SqlTypeUtil.isIntType(call.getType())
+        ? Expressions.call(Function.QUOTIENT, a)
+        : Expressions.cast(Expressions.call(Function.DIVIDE, a), Type.NUMERIC);
+  }
+
+  /**
    * Translates a function that has no specific {@code SqlKind} in Calcite, by looking up its name.
    */
   private Expression named(RexCall call, List<Expression> a) {
     String name = Bytes.upper(call.getOperator().getName());
-    ScalarFunctions.Translation function = ScalarFunctions.find(name);
+    ScalarFunctions.InSession function = ScalarFunctions.find(name);
     if (function != null) {
-      Expression result = function.of(a);
+      Expression result = function.of(a, settings);
       expand(result instanceof Expression.In array ? ELEMENT_BYTES * array.list().size() : 0);
       return result;
     }
     return switch (name) {
       case "$CAST" -> implicitCast(a.getFirst(), SqlTypes.of(call.getType()));
-      case "$PARSE" -> {
-        Type type = SqlTypes.of(call.getType());
-        yield type.equals(Type.BYTES)
-            ? implicitCast(a.getFirst(), type)
-            : Expressions.explicitCast(a.getFirst(), type);
-      }
+
       case "NOW", "CURRENT_TIMESTAMP", "LOCALTIMESTAMP" -> {
         if (!a.isEmpty()) {
           throw unsupported(call.toString());
         }
-        yield now;
+        yield name.equals("LOCALTIMESTAMP") ? SqlCasts.toLocal(now, settings.zone()) : now;
       }
-      case "CURRENT_DATE", "TODAY" -> Expressions.cast(now, Type.DATE);
+      case "CURRENT_DATE", "TODAY" -> SqlCasts.cast(now, Type.DATE, settings);
       case "+" ->
           Expressions.call(Function.ADD, a.getFirst().type().isInteger() ? a.reversed() : a);
       case "-" -> Expressions.call(Function.SUBTRACT, a);
@@ -356,7 +391,7 @@ final class Scalars {
     return Expressions.choose(branches, a.getLast());
   }
 
-  private static Expression cast(RexCall call, Expression value) {
+  private Expression cast(RexCall call, Expression value) {
     Type type = SqlTypes.of(call.getType());
     // Skip implicit casts that would lose precision. Calcite intends them to widen, but does not
     // know the actual precision of a parameter or a sum.
@@ -364,6 +399,12 @@ final class Scalars {
         type.isNumber()
             && !type.isFloat()
             && (value.type().isFloat() || value.type().scale() > type.scale());
+    if (type.equals(Type.NUMERIC) && value.type().isNumber()) {
+      return value;
+    }
+    if (type.isTime() || !value.type().isNumber()) {
+      return SqlCasts.cast(value, type, settings);
+    }
     Type widest = type.isFloat() ? Type.F64 : Type.I64;
     if (rounds || ((type.isInteger() || type.isFloat()) && value.type().equals(widest))) {
       return value;
@@ -382,15 +423,19 @@ final class Scalars {
    * Translates TRY_CAST, rejecting target types that tables lack. An ordinary cast uses the closest
    * supported type, but for TRY_CAST its different range would change which values become NULL.
    */
-  private static Expression tryCast(Expression value, RelDataType to) {
+  private Expression tryCast(Expression value, RelDataType to) {
     SqlTypeName name = to.getSqlTypeName();
     if (name == SqlTypeName.TINYINT
         || name == SqlTypeName.SMALLINT
-        || (name == SqlTypeName.DECIMAL && to.getPrecision() > Type.MAX_PRECISION)) {
+        || (name == SqlTypeName.DECIMAL
+            && to.getPrecision() > Type.MAX_PRECISION
+            && to.getScale() <= Type.MAX_PRECISION)) {
       throw SqlState.FEATURE_NOT_SUPPORTED.error("there is no type %s in tables", to);
     }
     Type type = SqlTypes.of(to);
-    return type.equals(Type.BYTES) ? implicitCast(value, type) : Expressions.tryCast(value, type);
+    return type.equals(Type.BYTES)
+        ? implicitCast(value, type)
+        : SqlCasts.tryCast(value, type, settings);
   }
 
   private Expression trim(RexCall call, List<Expression> columns) {
@@ -405,38 +450,18 @@ final class Scalars {
   }
 
   /**
-   * Translates LIKE or ILIKE. The pattern has no escape character unless the ESCAPE clause gives
-   * one.
+   * Translates LIKE or ILIKE. The escape character is a backslash unless the ESCAPE clause gives
+   * another.
    */
   private static Expression like(List<Expression> a, boolean isCaseSensitive) {
     Expression text = a.getFirst();
-    if (a.size() == 2 && hasBackslash(a.get(1))) {
-      throw SqlState.FEATURE_NOT_SUPPORTED.error(
-          "dialects differ on a backslash in LIKE: add ESCAPE '\\' if it escapes, or ESCAPE '' if"
-              + " it does not");
-    }
-    Expression escape = a.size() > 2 ? a.get(2) : Expressions.literal("");
-    Expression pattern = Expressions.call(Function.LIKE_ESCAPE, a.get(1), escape);
+    Expression pattern =
+        a.size() == 2 ? a.get(1) : Expressions.call(Function.LIKE_ESCAPE, a.get(1), a.get(2));
     if (!isCaseSensitive) {
       text = Expressions.call(Function.LOWER, text);
       pattern = Expressions.call(Function.LOWER, pattern);
     }
     return Expressions.call(Function.LIKE, text, Rewriter.fold(pattern));
-  }
-
-  /** Returns whether a backslash is among the constants from which a pattern is built. */
-  private static boolean hasBackslash(Expression pattern) {
-    boolean[] found = {false};
-    Rewriter.rewrite(
-        pattern,
-        part -> {
-          found[0] |=
-              part instanceof Literal constant
-                  && constant.value() instanceof byte[] text
-                  && Bytes.string(text).contains("\\");
-          return part;
-        });
-    return found[0];
   }
 
   /**

@@ -5,6 +5,7 @@ import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.TableSnapshot;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.TimeSettings;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
@@ -14,13 +15,17 @@ import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.Function;
 import io.hydrion.module.table.expression.Rewriter;
+import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.util.Bytes;
 import java.math.BigInteger;
 import java.time.LocalDateTime;
+import java.time.ZoneId;
+import java.time.ZoneOffset;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.LongStream;
 import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.sql.SqlBasicCall;
@@ -42,14 +47,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The table functions GENERATE_SERIES and RANGE; the latter excludes its end value. Calcite sees
- * their arguments as up to three integers, or as two times plus the step's months and microseconds.
- * Each statement uses its own instance.
+ * their arguments as up to three integers, or as two times plus the step's months, days and
+ * microseconds. Each statement uses its own instance.
  */
 final class Series {
   static final List<SqlOperator> OPERATORS =
       List.of(new Operator("GENERATE_SERIES"), new Operator("RANGE"));
 
-  private static final int TIME_OPERANDS = 4;
+  private static final int TIME_OPERANDS = 5;
 
   /**
    * The maximum total number of rows that GENERATE_SERIES and RANGE may produce in one statement.
@@ -73,23 +78,37 @@ final class Series {
           ReturnTypes.CURSOR,
           (call, result, inferred) -> {
             for (int i = 0; i < inferred.length; i++) {
-              inferred[i] = type(call, i < 2);
+              inferred[i] =
+                  call.getTypeFactory()
+                      .createSqlType(
+                          i < 2 && inferred.length == TIME_OPERANDS
+                              ? Operators.TIMESTAMPTZ
+                              : SqlTypeName.BIGINT);
             }
           },
           OperandTypes.variadic(SqlOperandCountRanges.between(1, TIME_OPERANDS)),
           SqlFunctionCategory.SYSTEM);
     }
 
-    private static RelDataType type(SqlOperatorBinding call, boolean isValue) {
-      boolean isTime = isValue && call.getOperandCount() == TIME_OPERANDS;
-      return call.getTypeFactory()
-          .createSqlType(isTime ? SqlTypeName.TIMESTAMP : SqlTypeName.BIGINT);
+    private static RelDataType type(SqlOperatorBinding call) {
+      List<SqlTypeName> types =
+          call.collectOperandTypes().stream().map(RelDataType::getSqlTypeName).toList();
+      SqlTypeName type;
+      if (types.size() == TIME_OPERANDS) {
+        type =
+            types.contains(SqlTypeName.TIMESTAMP) && !types.contains(Operators.TIMESTAMPTZ)
+                ? SqlTypeName.TIMESTAMP
+                : Operators.TIMESTAMPTZ;
+      } else {
+        type = types.contains(SqlTypeName.BIGINT) ? SqlTypeName.BIGINT : SqlTypeName.INTEGER;
+      }
+      return call.getTypeFactory().createSqlType(type);
     }
 
     @Override
     public SqlReturnTypeInference getRowTypeInference() {
       return call ->
-          call.getTypeFactory().builder().add(Bytes.lower(getName()), type(call, true)).build();
+          call.getTypeFactory().builder().add(Bytes.lower(getName()), type(call)).build();
     }
   }
 
@@ -98,7 +117,7 @@ final class Series {
   }
 
   /**
-   * Rewrites a GENERATE_SERIES or RANGE call, splitting its interval step into months and
+   * Rewrites a GENERATE_SERIES or RANGE call, splitting its interval step into months, days and
    * microseconds. Returns null for any other call.
    */
   static @Nullable SqlNode rewrite(SqlBasicCall call, SqlNode parent) {
@@ -118,15 +137,14 @@ final class Series {
     }
     SqlParserPos position = call.getParserPosition();
     SqlNode zero = SqlLiteral.createExactNumeric("0", position);
-    SqlNode months = step.months();
-    boolean isMonths = step.days() == null && step.micros() == null;
     return call.getOperator()
         .createCall(
             position,
             call.operand(0),
             call.operand(1),
-            months == null ? zero : months,
-            isMonths ? zero : step.length());
+            Objects.requireNonNullElse(step.months(), zero),
+            Objects.requireNonNullElse(step.days(), zero),
+            Objects.requireNonNullElse(step.micros(), zero));
   }
 
   private static TableException wrongArguments() {
@@ -136,8 +154,47 @@ final class Series {
   }
 
   /** Builds the plan that produces the rows of a GENERATE_SERIES or RANGE call. */
-  Plan of(SqlOperator function, List<Expression> a) {
-    boolean isTime = a.size() == TIME_OPERANDS;
+  Plan of(SqlOperator function, List<Expression> a, TimeSettings settings) {
+    if (a.size() != TIME_OPERANDS) {
+      return of(function, a, false);
+    }
+    long days = constant(a.get(3), Type.I64);
+    long micros = constant(a.get(4), Type.I64);
+    boolean hasMonths = constant(a.get(2), Type.I64) != 0;
+    List<Type> types = List.of(a.get(0).type(), a.get(1).type());
+    boolean hasZone = types.contains(Type.TIMESTAMPTZ) || !types.contains(Type.TIMESTAMP);
+    // Days and months are counted on the zone's calendar, and shorter steps in UTC.
+    ZoneId zone = hasMonths || days != 0 ? settings.zone() : ZoneOffset.UTC;
+    if ((hasMonths && (days != 0 || micros != 0))
+        || (hasZone && micros != 0 && !(zone instanceof ZoneOffset))) {
+      throw TableException.invalid(
+          "the step of a series can't mix units that have no fixed length");
+    }
+    List<Expression> local = new ArrayList<>();
+    for (Expression limit : a.subList(0, 2)) {
+      local.add(
+          SqlCasts.toLocal(
+              SqlCasts.cast(limit, hasZone ? Type.TIMESTAMPTZ : Type.TIMESTAMP, settings), zone));
+    }
+    local.add(a.get(2));
+    local.add(
+        Expressions.call(
+            Function.ADD,
+            a.get(4),
+            Expressions.call(Function.MULTIPLY, a.get(3), Expressions.literal(Times.DAY_MICROS))));
+    Plan times = of(function, local, true);
+    return hasZone
+        ? new Plan.Project(
+            times,
+            List.of(SqlCasts.toInstant(times.column(0), zone)),
+            List.of(times.fields().getFirst().name()))
+        : times;
+  }
+
+  /**
+   * Builds a series of integers, or of timestamps whose step is given in months and microseconds.
+   */
+  private Plan of(SqlOperator function, List<Expression> a, boolean isTime) {
     Type type = isTime ? Type.TIMESTAMP : Type.I64;
     long start = a.size() == 1 ? 0 : constant(a.getFirst(), type);
     long end = constant(a.get(a.size() == 1 ? 0 : 1), type);

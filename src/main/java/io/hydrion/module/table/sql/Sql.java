@@ -91,7 +91,7 @@ public final class Sql {
    *
    * @param tables the tables that it may refer to, each by the name of its scan
    * @param parameters the values of its placeholders
-   * @param now the TIMESTAMP that NOW() has in this execution
+   * @param now the TIMESTAMPTZ that NOW() has in this execution
    * @param budget is checked periodically. Loading the planner can take many seconds on a busy
    *     machine, and does not count towards its timeout.
    * @throws TableException when the statement is invalid, too complex or not a query, or when
@@ -130,7 +130,7 @@ public final class Sql {
     Statement shared =
         lookUp == null ? null : tryPlan(key(lookUp.text(), tables, parameters), scans, check);
     if (lookUp != null && shared != null) {
-      return shared.plan(scans, Parameters.of(lookUp.parameters()), now);
+      return shared.plan(scans, parameters.with(lookUp.parameters()), now);
     }
     return statement(key(text, tables, parameters), scans, check).plan(scans, parameters, now);
   }
@@ -147,7 +147,9 @@ public final class Sql {
     return known == null || !known.isShort()
         ? null
         : known.plan(
-            byName(tables), lookUp == null ? parameters : Parameters.of(lookUp.parameters()), now);
+            byName(tables),
+            lookUp == null ? parameters : parameters.with(lookUp.parameters()),
+            now);
   }
 
   private static Map<String, Scan> byName(List<Scan> tables) {

@@ -5,13 +5,16 @@ import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
+import java.util.Comparator;
 import java.util.List;
 import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.rel.type.RelDataTypeFactory;
 import org.apache.calcite.rel.type.RelDataTypeSystemImpl;
 import org.apache.calcite.rel.type.StructKind;
 import org.apache.calcite.sql.type.SqlTypeFactoryImpl;
+import org.apache.calcite.sql.type.SqlTypeMappingRule;
 import org.apache.calcite.sql.type.SqlTypeName;
+import org.apache.calcite.sql.type.SqlTypeUtil;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,6 +27,17 @@ final class SqlTypes extends SqlTypeFactoryImpl {
 
   /** The maximum total number of columns in all relations examined while planning one statement. */
   private static final int COLUMNS_MAX = 1_000_000;
+
+  /**
+   * Calcite sees a NUMERIC as a decimal with more digits after the point than a DECIMAL can have.
+   */
+  static final int NUMERIC_PRECISION = 38;
+
+  static final int NUMERIC_SCALE = 20;
+
+  /** The types of times. Each can be converted to the later ones. */
+  private static final List<SqlTypeName> TIMES =
+      List.of(SqlTypeName.DATE, SqlTypeName.TIMESTAMP, SqlTypeName.TIMESTAMP_WITH_LOCAL_TIME_ZONE);
 
   /** The check of the query that plans the statement, or null once planning has ended. */
   private @Nullable Runnable check;
@@ -51,7 +65,7 @@ final class SqlTypes extends SqlTypeFactoryImpl {
         // Allow a DECIMAL precision high enough that Calcite never rounds. The actual precision is
         // known only when the plan is used.
         case DECIMAL -> 4 * Type.MAX_PRECISION;
-        case TIMESTAMP -> MICROSECONDS;
+        case TIMESTAMP, TIMESTAMP_WITH_LOCAL_TIME_ZONE -> MICROSECONDS;
         default -> super.getMaxPrecision(name);
       };
     }
@@ -65,30 +79,27 @@ final class SqlTypes extends SqlTypeFactoryImpl {
     public int getDefaultPrecision(SqlTypeName name) {
       return switch (name) {
         case DECIMAL -> Type.MAX_PRECISION;
-        case TIMESTAMP -> MICROSECONDS;
+        case TIMESTAMP, TIMESTAMP_WITH_LOCAL_TIME_ZONE -> MICROSECONDS;
         default -> super.getDefaultPrecision(name);
       };
     }
 
     @Override
     public RelDataType deriveSumType(RelDataTypeFactory types, RelDataType argument) {
-      SqlTypeName sum =
-          switch (argument.getSqlTypeName()) {
-            case TINYINT, SMALLINT, INTEGER, BIGINT -> SqlTypeName.BIGINT;
-            case REAL, FLOAT, DOUBLE -> SqlTypeName.DOUBLE;
-            default -> null;
-          };
-      return sum == null ? argument : nullableAs(types, types.createSqlType(sum), argument);
+      // As in PostgreSQL, a sum of BIGINT values is a decimal, so dividing it keeps the fraction.
+      return switch (argument.getSqlTypeName()) {
+        case TINYINT, SMALLINT, INTEGER -> ((SqlTypes) types).of(Type.I64, argument.isNullable());
+        case BIGINT -> ((SqlTypes) types).wholeDecimal(argument.isNullable());
+        default -> argument;
+      };
     }
 
     @Override
     public RelDataType deriveAvgAggType(RelDataTypeFactory types, RelDataType argument) {
-      return nullableAs(types, types.createSqlType(SqlTypeName.DOUBLE), argument);
-    }
-
-    private static RelDataType nullableAs(
-        RelDataTypeFactory types, RelDataType type, RelDataType other) {
-      return types.createTypeWithNullability(type, other.isNullable());
+      return ((SqlTypes) types)
+          .of(
+              SqlTypeUtil.isExactNumeric(argument) ? Type.NUMERIC : Type.F64,
+              argument.isNullable());
     }
 
     @Override
@@ -116,6 +127,40 @@ final class SqlTypes extends SqlTypeFactoryImpl {
     return super.createStructType(kind, types, names);
   }
 
+  /** Finds the common type as PostgreSQL does for times, and for a REAL beside exact numbers. */
+  @Override
+  public @Nullable RelDataType leastRestrictive(List<RelDataType> types, SqlTypeMappingRule rule) {
+    List<RelDataType> known = types.stream().filter(type -> !SqlTypeUtil.isNull(type)).toList();
+    List<RelDataType> inexact =
+        known.stream().filter(type -> !SqlTypeUtil.isExactNumeric(type)).toList();
+    RelDataType common =
+        !inexact.isEmpty()
+                && inexact.stream().allMatch(type -> type.getSqlTypeName() == SqlTypeName.REAL)
+            ? inexact.getFirst()
+            : widestTime(known);
+    return common == null
+        ? super.leastRestrictive(types, rule)
+        : createTypeWithNullability(common, types.stream().anyMatch(RelDataType::isNullable));
+  }
+
+  /** Returns the common type of times, or null if there is a type of another kind. */
+  static @Nullable RelDataType widestTime(List<RelDataType> types) {
+    return types.stream().allMatch(type -> TIMES.contains(type.getSqlTypeName()))
+        ? types.stream()
+            .max(Comparator.comparing(type -> TIMES.indexOf(type.getSqlTypeName())))
+            .orElse(null)
+        : null;
+  }
+
+  /**
+   * Returns the type of a value that the engine computes as an I64, but that divides like a
+   * decimal.
+   */
+  RelDataType wholeDecimal(boolean nullable) {
+    return createTypeWithNullability(
+        createSqlType(SqlTypeName.DECIMAL, Type.MAX_PRECISION + 1, 0), nullable);
+  }
+
   /** Throws if the query that plans the statement has been cancelled or has timed out. */
   void checkPlanning() {
     if (check != null) {
@@ -140,7 +185,9 @@ final class SqlTypes extends SqlTypeFactoryImpl {
     RelDataType sql =
         type.kind() == Type.Kind.DECIMAL
             ? createSqlType(SqlTypeName.DECIMAL, type.precision(), type.scale())
-            : createSqlType(name(type));
+            : type.equals(Type.NUMERIC)
+                ? createSqlType(SqlTypeName.DECIMAL, NUMERIC_PRECISION, NUMERIC_SCALE)
+                : createSqlType(name(type));
     return createTypeWithNullability(sql, nullable);
   }
 
@@ -151,7 +198,8 @@ final class SqlTypes extends SqlTypeFactoryImpl {
       case I64 -> SqlTypeName.BIGINT;
       case F32 -> SqlTypeName.REAL;
       case F64 -> SqlTypeName.DOUBLE;
-      case DECIMAL -> SqlTypeName.DECIMAL;
+      case DECIMAL, NUMERIC -> SqlTypeName.DECIMAL;
+      case TIMESTAMPTZ -> SqlTypeName.TIMESTAMP_WITH_LOCAL_TIME_ZONE;
       case DATE -> SqlTypeName.DATE;
       case TIMESTAMP -> SqlTypeName.TIMESTAMP;
       case TEXT -> SqlTypeName.VARCHAR;
@@ -174,19 +222,17 @@ final class SqlTypes extends SqlTypeFactoryImpl {
       case DECIMAL -> decimal(type);
       case DATE -> Type.DATE;
       case TIMESTAMP -> Type.TIMESTAMP;
+      case TIMESTAMP_WITH_LOCAL_TIME_ZONE -> Type.TIMESTAMPTZ;
       case CHAR, VARCHAR, NULL -> Type.TEXT;
       case BINARY, VARBINARY -> Type.BYTES;
       default -> throw SqlState.FEATURE_NOT_SUPPORTED.error("there is no type %s in tables", name);
     };
   }
 
-  /**
-   * Maps a Calcite DECIMAL to our type. Calcite coerces strings to decimals with a larger scale
-   * than we support; those become F64, which loses the least.
-   */
+  /** Maps a Calcite DECIMAL to our type. One with a larger scale than we support is a NUMERIC. */
   private static Type decimal(RelDataType type) {
     if (type.getScale() > Type.MAX_PRECISION) {
-      return Type.F64;
+      return Type.NUMERIC;
     }
     int digits = type.getPrecision();
     boolean most = digits == RelDataType.PRECISION_NOT_SPECIFIED || digits > Type.MAX_PRECISION;

@@ -1,7 +1,6 @@
 package io.hydrion.module.table.sql;
 
 import io.hydrion.module.table.data.TableException;
-import io.hydrion.module.table.sql.text.SourceText;
 import java.math.BigDecimal;
 import java.util.Set;
 import java.util.TreeSet;
@@ -11,7 +10,6 @@ import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.sql.SqlBasicCall;
 import org.apache.calcite.sql.SqlBasicTypeNameSpec;
 import org.apache.calcite.sql.SqlCall;
-import org.apache.calcite.sql.SqlCharStringLiteral;
 import org.apache.calcite.sql.SqlDataTypeSpec;
 import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlNode;
@@ -92,10 +90,8 @@ final class SupportedSyntax {
     refuseIf(cast.operandCount() > 2, "CAST ... FORMAT");
     if (cast.operand(1) instanceof SqlDataTypeSpec spec
         && spec.getTypeNameSpec() instanceof SqlBasicTypeNameSpec type) {
-      if (type.getTypeName().getSimple().equals("TIMESTAMP")
-          && cast.operand(0) instanceof SqlCharStringLiteral text) {
-        SourceText.checkNoOffset(text.getValueAs(String.class));
-      }
+      // PostgreSQL pads a CHAR with spaces, and ignores them in comparisons.
+      refuseIf(type.getTypeName().getSimple().equals("CHAR"), "CHAR");
       refuseIf(type.getCharSetName() != null, "CHARACTER SET");
       refuseIf(
           type.getTypeName().getSimple().equals("TIMESTAMP")

@@ -1,6 +1,7 @@
 package io.hydrion.module.table.sql;
 
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.TimeSettings;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
@@ -8,12 +9,17 @@ import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.Function;
 import io.hydrion.module.table.expression.Rewriter;
+import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.util.Bytes;
+import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
+import java.time.ZoneId;
+import java.time.ZoneOffset;
+import java.util.List;
 
 /**
  * Builds SQL date and time functions from the engine's primitive functions. Units are given by
- * name, such as MONTH.
+ * name, such as MONTH. A zone matters only for a TIMESTAMPTZ.
  */
 final class TimeFunctions {
   /** The origin of TIME_BUCKET: Monday, 2000-01-03, as in DuckDB and TimescaleDB. */
@@ -76,16 +82,40 @@ final class TimeFunctions {
     };
   }
 
-  static Expression extract(String unit, Expression from) {
+  /** Builds EXTRACT, whose seconds have a fraction. */
+  static Expression extract(String unit, Expression time, ZoneId zone) {
+    if (unit.equals("EPOCH")) {
+      return seconds(difference("MICROSECOND", new Literal(Type.TIMESTAMP, 0L), inUtc(time)));
+    }
+    Expression local = SqlCasts.toLocal(time, zone);
+    return switch (unit) {
+      case "SECOND", "MILLISECOND" ->
+          Expressions.call(
+              Function.MULTIPLY,
+              field("MICROSECOND", local),
+              Expressions.literal(BigDecimal.valueOf(1, unit.equals("SECOND") ? 6 : 3)));
+      default -> field(unit, local);
+    };
+  }
+
+  private static Expression inUtc(Expression time) {
+    return SqlCasts.toLocal(time, ZoneOffset.UTC);
+  }
+
+  private static Expression seconds(Expression micros) {
+    return Expressions.cast(with(Function.DIVIDE, micros, 1_000_000), Type.NUMERIC);
+  }
+
+  /** Returns a field of a DATE or TIMESTAMP as an integer. */
+  static Expression field(String unit, Expression from) {
     return switch (unit) {
       case "YEAR", "QUARTER", "MONTH", "WEEK", "DAY", "HOUR", "MINUTE", "SECOND", "MICROSECOND" ->
           Expressions.call(Function.valueOf(unit), from);
       case "ISOYEAR" -> Expressions.call(Function.ISO_YEAR, from);
       case "DOY" -> Expressions.call(Function.DAY_OF_YEAR, from);
       case "ISODOW" -> Expressions.call(Function.DAY_OF_WEEK, from);
-      case "DOW" -> with(Function.MODULO, extract("ISODOW", from), 7);
-      case "MILLISECOND" -> with(Function.QUOTIENT, extract("MICROSECOND", from), 1000);
-      case "EPOCH" -> epochOfMinus(from, new Literal(Type.TIMESTAMP, 0L));
+      case "DOW" -> with(Function.MODULO, field("ISODOW", from), 7);
+
       default -> throw Scalars.unsupported("EXTRACT(" + unit + ")");
     };
   }
@@ -94,23 +124,40 @@ final class TimeFunctions {
    * Builds {@code EXTRACT(EPOCH FROM left - right)}: the seconds between two times, or the epoch
    * seconds of a date minus a number of days.
    */
-  static Expression epochOfMinus(Expression left, Expression right) {
+  static Expression epochOfMinus(Expression left, Expression right, TimeSettings settings) {
     boolean isDays = left.type().equals(Type.DATE) && right.type().isInteger();
     if (right.type().isNumber() && !isDays) {
       throw TableException.invalid(
           "only whole days can be subtracted from a DATE: use an INTERVAL");
     }
     return isDays
-        ? extract("EPOCH", Expressions.call(Function.SUBTRACT, left, right))
-        : with(Function.DIVIDE, difference("MICROSECOND", right, left), 1_000_000);
+        ? extract("EPOCH", Expressions.call(Function.SUBTRACT, left, right), settings.zone())
+        : seconds(difference("MICROSECOND", right, left, settings));
   }
 
-  /** Builds an expression that truncates a time to the start of a unit, as a TIMESTAMP. */
-  static Expression truncate(String unit, Expression time) {
+  /**
+   * Truncates a time to the start of a unit. The result is a TIMESTAMP unless the time has a zone.
+   */
+  static Expression truncate(String unit, Expression time, ZoneId zone) {
+    if (!time.type().equals(Type.TIMESTAMPTZ)) {
+      return truncate(unit, time);
+    }
+    Expression local = SqlCasts.toLocal(Expressions.repeated(time), zone);
+    if (zone instanceof ZoneOffset || months(unit) > 0 || microseconds(unit) >= Times.DAY_MICROS) {
+      return SqlCasts.toInstant(truncate(unit, local), zone);
+    }
+    // Within a day the offset is kept, so that an hour that occurs twice stays two hours.
+    return add("MICROSECOND", difference("MICROSECOND", local, truncate(unit, local)), time, zone);
+  }
+
+  private static Expression truncate(String unit, Expression time) {
     return Expressions.call(Function.DATE_TRUNC, Expressions.literal(unit), time);
   }
 
   private static boolean isWhole(Expression number) {
+    if (number instanceof Expression.Cast cast && cast.type().isFloat()) {
+      return isWhole(cast.value());
+    }
     if (number instanceof Expression.Call call && call.function() == Function.MULTIPLY) {
       return call.arguments().stream().allMatch(TimeFunctions::isWhole);
     }
@@ -121,7 +168,27 @@ final class TimeFunctions {
             && value == Math.rint(value));
   }
 
-  static Expression add(String unit, Expression amount, Expression time) {
+  /** Adds a number of units to a time. Days and months are those of the zone's calendar. */
+  static Expression add(String unit, Expression amount, Expression time, ZoneId zone) {
+    if (!time.type().equals(Type.TIMESTAMPTZ)) {
+      return add(unit, amount, Expressions.cast(time, Type.TIMESTAMP));
+    }
+    ZoneId calendar =
+        months(unit) > 0 || microseconds(unit) >= Times.DAY_MICROS ? zone : ZoneOffset.UTC;
+    Expression sum =
+        SqlCasts.toInstant(add(unit, amount, SqlCasts.toLocal(time, calendar)), calendar);
+    if (calendar instanceof ZoneOffset) {
+      return sum;
+    }
+    // Adding nothing must not move a time that occurs twice to its later instant.
+    Expression isZero = Rewriter.fold(Expressions.equal(amount, Expressions.literal(0)));
+    return isZero.equals(Expressions.FALSE)
+        ? sum
+        : Expressions.choose(
+            List.of(new Expression.Branch(isZero, Expressions.repeated(time))), sum);
+  }
+
+  private static Expression add(String unit, Expression amount, Expression time) {
     if (!isWhole(amount)) {
       throw TableException.invalid("a time can only be shifted by a whole number of units");
     }
@@ -138,7 +205,19 @@ final class TimeFunctions {
   }
 
   /** Builds an expression for the number of whole units between two times. */
-  static Expression difference(String unit, Expression from, Expression to) {
+  static Expression difference(String unit, Expression from, Expression to, TimeSettings settings) {
+    if (months(unit) == 0
+        && (from.type().equals(Type.TIMESTAMPTZ) || to.type().equals(Type.TIMESTAMPTZ))) {
+      return difference(
+          unit,
+          inUtc(SqlCasts.cast(from, Type.TIMESTAMPTZ, settings)),
+          inUtc(SqlCasts.cast(to, Type.TIMESTAMPTZ, settings)));
+    }
+    return difference(
+        unit, SqlCasts.toLocal(from, settings.zone()), SqlCasts.toLocal(to, settings.zone()));
+  }
+
+  private static Expression difference(String unit, Expression from, Expression to) {
     if (months(unit) > 0) {
       return with(
           Function.QUOTIENT, Expressions.call(Function.WHOLE_MONTHS, from, to), months(unit));
@@ -165,7 +244,7 @@ final class TimeFunctions {
     Literal epoch = new Literal(Type.TIMESTAMP, 0L);
     return value.type().isNumber()
         ? add("MILLISECOND", value, epoch)
-        : boundaries("MILLISECOND", epoch, value);
+        : boundaries("MILLISECOND", epoch, inUtc(value));
   }
 
   /**
@@ -173,6 +252,9 @@ final class TimeFunctions {
    * microseconds.
    */
   static Expression bucket(Expression width, Expression time) {
+    if (time.type().equals(Type.TIMESTAMPTZ)) {
+      return SqlCasts.toInstant(bucket(width, inUtc(time)), ZoneOffset.UTC);
+    }
     if (!(Rewriter.fold(width) instanceof Literal constant)
         || !constant.type().isInteger()
         || !(constant.value() instanceof Long micros)

@@ -145,6 +145,13 @@ final class Tokens {
       throw TableException.invalid("a number can't contain _");
     }
     switch (Bytes.upper(word.image)) {
+      // Calcite's CURRENT_TIMESTAMP has no zone.
+      case "CURRENT_TIMESTAMP" -> {
+        if (before.kind != SqlBabelParserImpl.AS && next.kind != SqlBabelParserImpl.LPAREN) {
+          tokens.addAll(1, tokens(word, SqlBabelParserImpl.LPAREN, SqlBabelParserImpl.RPAREN));
+        }
+        word.kind = SqlBabelParserImpl.IDENTIFIER;
+      }
       case "SEMI", "ANTI" -> {
         if (next.kind == SqlBabelParserImpl.JOIN) {
           throw TableException.invalid("there is no %s JOIN in SQL: use EXISTS", word.image);
@@ -231,18 +238,38 @@ final class Tokens {
   }
 
   /**
-   * Maps each opening parenthesis to the token index of its closing one. Every other token maps to
-   * its own index.
+   * Maps each opening bracket to the token index of its closing one, and each CASE to its END.
+   * Every other token maps to its own index.
    */
   static int[] closers(List<Token> tokens) {
     int[] closers = new int[tokens.size()];
     Deque<Integer> open = new ArrayDeque<>();
     for (int i = 0; i < closers.length; i++) {
       closers[i] = i;
-      if (tokens.get(i).kind == SqlBabelParserImpl.LPAREN) {
-        open.push(i);
-      } else if (tokens.get(i).kind == SqlBabelParserImpl.RPAREN && !open.isEmpty()) {
-        closers[open.pop()] = i;
+      boolean isKeyword =
+          i == 0
+              || (tokens.get(i - 1).kind != SqlBabelParserImpl.AS
+                  && tokens.get(i - 1).kind != SqlBabelParserImpl.DOT);
+      switch (tokens.get(i).kind) {
+        case SqlBabelParserImpl.LPAREN, SqlBabelParserImpl.LBRACKET -> open.push(i);
+        case SqlBabelParserImpl.RPAREN, SqlBabelParserImpl.RBRACKET -> {
+          if (!open.isEmpty()) {
+            closers[open.pop()] = i;
+          }
+        }
+        case SqlBabelParserImpl.CASE -> {
+          if (isKeyword) {
+            open.push(i);
+          }
+        }
+        case SqlBabelParserImpl.END -> {
+          if (isKeyword
+              && !open.isEmpty()
+              && tokens.get(open.peek()).kind == SqlBabelParserImpl.CASE) {
+            closers[open.pop()] = i;
+          }
+        }
+        default -> {}
       }
     }
     return closers;

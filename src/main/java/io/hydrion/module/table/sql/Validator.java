@@ -8,14 +8,13 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.sql.SqlBasicCall;
-import org.apache.calcite.sql.SqlBasicTypeNameSpec;
 import org.apache.calcite.sql.SqlCall;
-import org.apache.calcite.sql.SqlDataTypeSpec;
 import org.apache.calcite.sql.SqlDynamicParam;
 import org.apache.calcite.sql.SqlIdentifier;
 import org.apache.calcite.sql.SqlJoin;
@@ -27,17 +26,18 @@ import org.apache.calcite.sql.SqlSelect;
 import org.apache.calcite.sql.SqlWindow;
 import org.apache.calcite.sql.SqlWithItem;
 import org.apache.calcite.sql.fun.SqlCase;
-import org.apache.calcite.sql.fun.SqlStdOperatorTable;
 import org.apache.calcite.sql.parser.SqlParserPos;
 import org.apache.calcite.sql.type.SqlTypeName;
 import org.apache.calcite.sql.type.SqlTypeUtil;
 import org.apache.calcite.sql.validate.DelegatingScope;
 import org.apache.calcite.sql.validate.IdentifierNamespace;
 import org.apache.calcite.sql.validate.ListScope;
+import org.apache.calcite.sql.validate.SelectScope;
 import org.apache.calcite.sql.validate.SqlValidatorCatalogReader;
 import org.apache.calcite.sql.validate.SqlValidatorImpl;
 import org.apache.calcite.sql.validate.SqlValidatorNamespace;
 import org.apache.calcite.sql.validate.SqlValidatorScope;
+import org.apache.calcite.sql.validate.SqlValidatorUtil;
 import org.jspecify.annotations.Nullable;
 
 /** Checks names and types. A parameter in arithmetic gets the type of the other operand. */
@@ -46,11 +46,15 @@ final class Validator extends SqlValidatorImpl {
    * The only functions that may be called without parentheses. Calcite's others would shadow
    * columns with names such as "user".
    */
-  private static final Pattern CLOCK =
-      Pattern.compile("(?i)CURRENT_DATE|(CURRENT_|LOCAL)TIMESTAMP");
+  private static final Pattern CLOCK = Pattern.compile("(?i)CURRENT_DATE|LOCALTIMESTAMP");
 
   /** The functions whose arguments after the first are integers. */
   private static final Pattern TAKES_COUNTS = Pattern.compile("(?i)ROUND|LEFT|RIGHT|SUBSTR(ING)?");
+
+  /**
+   * The functions that PostgreSQL has only for floats and decimals. It makes an integer a float.
+   */
+  private static final Pattern TAKES_FLOAT = Pattern.compile("(?i)FLOOR|CEIL|ROUND|TRUNC|SIGN");
 
   private static final Pattern TAKES_NUMBERS =
       Pattern.compile("(?i)ABS|SIGN|FLOOR|CEIL|SQRT|EXP|LN|LOG10|POWER|-");
@@ -81,6 +85,11 @@ final class Validator extends SqlValidatorImpl {
           && (sum.getKind() == SqlKind.PLUS || sum.getKind() == SqlKind.MINUS)) {
         adaptToDates(scope, sum);
       }
+      if (node instanceof SqlBasicCall call
+          && call.operandCount() > 0
+          && TAKES_FLOAT.matcher(call.getOperator().getName()).matches()) {
+        widenInteger(scope, call);
+      }
     }
     if (node instanceof SqlBasicCall sum && sum.getKind() == SqlKind.SUM) {
       countTruths(scope, sum);
@@ -88,15 +97,25 @@ final class Validator extends SqlValidatorImpl {
     return super.deriveType(scope, node);
   }
 
+  /** Makes the integer argument of a function a float, or a decimal if the digits are given too. */
+  private void widenInteger(SqlValidatorScope scope, SqlBasicCall call) {
+    SqlNode value = call.operand(0);
+    if (SqlTypeUtil.isIntType(deriveType(scope, value))) {
+      SqlParserPos position = call.getParserPosition();
+      call.setOperand(
+          0,
+          call.operandCount() == 1
+              ? Operators.cast(value, Type.F64, position)
+              : ScalarFunctions.createCall("$NUMERIC", position, List.of(value)));
+    }
+  }
+
   /**
    * Casts a boolean argument of SUM to an integer, so that SUM counts the rows where it is true.
    */
   private void countTruths(SqlValidatorScope scope, SqlBasicCall sum) {
     if (sum.operandCount() == 1 && SqlTypeUtil.isBoolean(deriveType(scope, sum.operand(0)))) {
-      SqlParserPos position = sum.getParserPosition();
-      SqlNode type =
-          new SqlDataTypeSpec(new SqlBasicTypeNameSpec(SqlTypeName.BIGINT, position), position);
-      sum.setOperand(0, SqlStdOperatorTable.CAST.createCall(position, sum.operand(0), type));
+      sum.setOperand(0, Operators.cast(sum.operand(0), Type.I32, sum.getParserPosition()));
     }
   }
 
@@ -131,7 +150,7 @@ final class Validator extends SqlValidatorImpl {
         || (isPlus && SqlTypeUtil.isIntType(left) && SqlTypeUtil.isDate(right))) {
       sum.setOperator(Operators.ofDates(sum.getOperator(), SqlTypeName.DATE));
     } else if (!isPlus && SqlTypeUtil.isDate(left) && SqlTypeUtil.isDate(right)) {
-      sum.setOperator(Operators.ofDates(sum.getOperator(), SqlTypeName.BIGINT));
+      sum.setOperator(Operators.ofDates(sum.getOperator(), SqlTypeName.INTEGER));
     } else if (!isPlus && SqlTypeUtil.isDatetime(left) && SqlTypeUtil.isDatetime(right)) {
       throw TimeFunctions.misplacedInterval();
     }
@@ -213,6 +232,23 @@ final class Validator extends SqlValidatorImpl {
     return CLOCK.matcher(name.names.getLast()).matches() ? super.makeNullaryCall(name) : null;
   }
 
+  /** Gives a column of {@code *} a mark if its name is taken, where Calcite would add a number. */
+  @Override
+  protected void addToSelectList(
+      List<SqlNode> list,
+      Set<String> taken,
+      List<Map.Entry<String, RelDataType>> fields,
+      SqlNode column,
+      SelectScope scope,
+      boolean includesSystemColumns) {
+    String name = SqlValidatorUtil.alias(column, taken.size());
+    SqlNode named =
+        taken.contains(name)
+            ? SqlValidatorUtil.addAlias(column, ColumnNames.unique(name, taken))
+            : column;
+    super.addToSelectList(list, taken, fields, named, scope, includesSystemColumns);
+  }
+
   /**
    * Rewrites the inner query of {@code (... ORDER BY a) LIMIT 1} separately, because Calcite fails
    * to replace it in place.
@@ -233,6 +269,9 @@ final class Validator extends SqlValidatorImpl {
       node =
           new SqlOrderBy(
               outer.getParserPosition(), query, outer.orderList, outer.offset, outer.fetch);
+    }
+    if (node instanceof SqlCall call) {
+      node = ColumnNames.nameValues(call, underFrom);
     }
     SqlNode rewritten = super.performUnconditionalRewrites(node, underFrom);
     if (rewritten instanceof SqlSelect select) {

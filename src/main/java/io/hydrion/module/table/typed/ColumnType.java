@@ -23,11 +23,11 @@ public final class ColumnType<V> {
   public static final ColumnType<String> TEXT = of(Type.TEXT, text -> text, Integer::toString);
   public static final ColumnType<LocalDate> DATE =
       of(Type.DATE, LocalDate::parse, LocalDate::ofEpochDay);
-  public static final ColumnType<Instant> TIMESTAMP =
+  public static final ColumnType<Instant> TIMESTAMPTZ =
       new ColumnType<>(
-          Type.TIMESTAMP,
+          Type.TIMESTAMPTZ,
           time -> Bytes.utf8(time.truncatedTo(ChronoUnit.MICROS).toString()),
-          bytes -> Instant.parse(text(bytes).replace(' ', 'T') + "Z"),
+          bytes -> Instant.parse(text(bytes).replace(' ', 'T') + ":00"),
           Instant::ofEpochSecond);
   public static final ColumnType<byte[]> BYTES =
       new ColumnType<>(Type.BYTES, bytes -> bytes, bytes -> bytes, n -> new byte[] {(byte) n});

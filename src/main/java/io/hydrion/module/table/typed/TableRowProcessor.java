@@ -159,7 +159,7 @@ public final class TableRowProcessor extends AbstractProcessor {
       case "java.lang.Double" -> "F64";
       case "java.lang.String" -> "TEXT";
       case "java.time.LocalDate" -> "DATE";
-      case "java.time.Instant" -> "TIMESTAMP";
+      case "java.time.Instant" -> "TIMESTAMPTZ";
       case "byte[]" -> "BYTES";
       case "java.math.BigDecimal" -> {
         TableRow.Decimal digits = component.getAnnotation(TableRow.Decimal.class);

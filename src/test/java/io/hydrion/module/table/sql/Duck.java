@@ -40,7 +40,7 @@ public class Duck implements AutoCloseable {
 
   public Duck() throws SQLException {
     duck.execute("SET threads = 1");
-    duck.execute("SET error_on_division_by_zero = false");
+    duck.execute("SET integer_division = true");
     duck.execute("SET ieee_floating_point_ops = false");
     duck.execute("SET default_null_order = 'nulls_last_on_asc_first_on_desc'");
   }
@@ -55,9 +55,9 @@ public class Duck implements AutoCloseable {
             case I32 -> "INTEGER";
             case I64 -> "BIGINT";
             case F32 -> "REAL";
-            case F64 -> "DOUBLE";
+            case F64, NUMERIC -> "DOUBLE";
             case BYTES -> "TEXT";
-            case BOOL, DECIMAL, DATE, TIMESTAMP, TEXT -> column.type().toString();
+            case BOOL, DECIMAL, DATE, TIMESTAMP, TIMESTAMPTZ, TEXT -> column.type().toString();
           });
     }
     duck.execute("CREATE OR REPLACE TABLE " + name + " (" + columns + ")");
@@ -167,10 +167,9 @@ public class Duck implements AutoCloseable {
     return rows;
   }
 
-  /** Formats a timestamp as our engine does, with either six fractional digits or none. */
+  /** Formats a timestamp as our engine does, without trailing zeros. */
   private static String text(Timestamp time) {
-    String text = (time + "00000").substring(0, 26);
-    return text.endsWith(".000000") ? text.substring(0, 19) : text;
+    return time.toString().replaceFirst("\\.0$", "");
   }
 
   /**

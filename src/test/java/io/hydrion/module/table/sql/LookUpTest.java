@@ -173,9 +173,10 @@ class LookUpTest {
     String text = new String(ValueText.format(values, row), StandardCharsets.UTF_8);
     return switch (values.type().kind()) {
       case TEXT, BYTES -> "'" + text + any(List.of("", "", " ")) + "'";
-      case DATE, TIMESTAMP -> any(List.of("", " " + values.type() + " ")) + "'" + text + "'";
+      case DATE, TIMESTAMP, TIMESTAMPTZ ->
+          any(List.of("", " " + values.type() + " ")) + "'" + text + "'";
       case BOOL -> any(List.of("TRUE", "FALSE"));
-      case I32, I64, F32, F64, DECIMAL -> text;
+      case I32, I64, F32, F64, NUMERIC, DECIMAL -> text;
     };
   }
 

@@ -1018,10 +1018,12 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     return switch (kind) {
       case BOOL -> any("TRUE", "FALSE");
       case I32, I64 -> "" + n;
-      case F32, F64 -> "" + n / 4.0;
+      case F32, F64, NUMERIC -> "(" + n / 4.0 + ")::FLOAT8";
       case DECIMAL -> BigDecimal.valueOf(n, 2).toPlainString();
       case DATE -> "DATE '" + date + "'";
       case TIMESTAMP -> "TIMESTAMP '" + date + " 0" + (n & 3) + ":00:00'";
+      case TIMESTAMPTZ ->
+          "TIMESTAMPTZ '" + date + " 0" + (n & 3) + ":00:00" + any("", "Z", "+05:30") + "'";
       case TEXT ->
           any("'a'", "'abc'", "''", "'grün'", "'zebra'", "'the quick brown fox'", "'a '", "' '");
       case BYTES -> "CAST(" + any("'a'", "'abc'", "'zebra'") + " AS VARBINARY)";
@@ -1126,7 +1128,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
                     ? new Value("(-" + a + ")", of.kind, true)
                     : new Value("(" + a + " / 7)", Kind.F64, false);
           };
-      case F32, F64 ->
+      case F32, F64, NUMERIC ->
           switch (random.nextInt(6)) {
             case 0 -> new Value("(" + a + " + 0.25)", of.kind, of.isExact);
             case 1 -> new Value("(" + a + " * 2)", of.kind, of.isExact);
@@ -1165,7 +1167,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
                   any("SUBSTRING(", "SUBSTR(") + a + ", " + places + ")", of.kind, true);
             }
           };
-      case DATE, TIMESTAMP -> oneIn(2) ? time(columns, of) : calendar(columns, of);
+      case DATE, TIMESTAMP, TIMESTAMPTZ -> oneIn(2) ? time(columns, of) : calendar(columns, of);
       case BOOL ->
           oneIn(2)
               ? oneIn(3)

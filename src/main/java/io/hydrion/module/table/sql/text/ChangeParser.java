@@ -7,6 +7,7 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.module.table.sql.text.SqlChange.Constant;
 import io.hydrion.module.table.sql.text.SqlChange.Fragment;
 import io.hydrion.module.table.sql.text.SqlChange.IfExists;
@@ -29,7 +30,10 @@ final class ChangeParser {
       Pattern.compile(
           "(?i)PRIMARY|FOREIGN|UNIQUE|CHECK|CONSTRAINT|REFERENCES|DEFAULT|GENERATED|COLLATE|LIKE|RETURNING|ON|FROM|USING|CASCADE|TEMP(ORARY)?|INDEX|SCHEMA|DATABASE");
 
-  /** The maximum length of a numeric literal that is parsed exactly. Longer literals become F64. */
+  /**
+   * The maximum length of a numeric literal that is parsed exactly. Longer literals become a
+   * NUMERIC.
+   */
   private static final int EXACT_LENGTH_MAX = 40;
 
   private final String text;
@@ -186,7 +190,7 @@ final class ChangeParser {
     if (in.isAt("LIKE") || in.isAt("CONSTRAINT") || in.peek(1).is("KEY") || in.peek(1).is("(")) {
       throw unexpected("a column");
     }
-    String name = in.nameAsWritten();
+    String name = in.name();
     Type type = TypeNames.parse(in);
     boolean hasDictionary = in.accept("DICT");
     return schema.add(name, type, in.accept("NULL") || !in.accept("NOT", "NULL"), hasDictionary);
@@ -301,7 +305,7 @@ final class ChangeParser {
       int index = placeholders.index(token.text());
       return new Constant(type -> parameters.assigned(index, type));
     } else if (token.kind() == SqlToken.Kind.STRING) {
-      return new Constant(type -> SourceText.literal(token.value(), type));
+      return new Constant(type -> SourceText.literal(token.value(), type, parameters.settings()));
     } else if (token.kind() == SqlToken.Kind.NUMBER) {
       return converted(() -> number(token.text()));
     } else if (token.is("TRUE") || token.is("FALSE")) {
@@ -312,28 +316,22 @@ final class ChangeParser {
 
   private @Nullable Constant cast(SqlToken value, SqlLexer rest) {
     String written = TypeNames.read(rest);
-    // A cast to a decimal may have more digits than a column, so it is left to the planner.
-    Type type = rest.isAtEnd() && !TypeNames.isDecimal(written) ? TypeNames.of(written) : null;
+    // A cast with a size may round or truncate, so it is left to the planner.
+    Type type = rest.isAtEnd() && !written.contains("(") ? TypeNames.of(written) : null;
     if (type == null) {
       return null;
-    }
-    if (value.kind() == SqlToken.Kind.STRING && !type.equals(Type.BYTES)) {
-      if (type.equals(Type.TIMESTAMP) && !written.contains("TZ")) {
-        SourceText.checkNoOffset(value.value());
-      }
-      return converted(() -> Expressions.explicitCast(Expressions.literal(value.value()), type));
     }
     Constant constant = constant(value);
     return constant == null ? null : converted(() -> constant.as().apply(type));
   }
 
-  private static Constant converted(Supplier<Expression> value) {
-    return new Constant(type -> (Literal) Expressions.cast(value.get(), type));
+  private Constant converted(Supplier<Expression> value) {
+    return new Constant(type -> (Literal) SqlCasts.cast(value.get(), type, parameters.settings()));
   }
 
   private static Literal number(String text) {
     if (text.length() > EXACT_LENGTH_MAX || text.contains("e") || text.contains("E")) {
-      return Expressions.literal(Type.F64, text);
+      return Expressions.literal(Type.NUMERIC, text);
     }
     BigDecimal number = new BigDecimal(text);
     return number.scale() == 0 && number.toBigInteger().bitLength() < Long.SIZE

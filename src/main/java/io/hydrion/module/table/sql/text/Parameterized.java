@@ -207,7 +207,8 @@ public record Parameterized(String text, List<String> parameters) {
             case TEXT -> string();
             case DATE -> time("DATE", DAY);
             case TIMESTAMP -> time("TIMESTAMP", TIME);
-            case BOOL, F32, BYTES -> null;
+            case TIMESTAMPTZ -> time("TIMESTAMPTZ", TIME);
+            case BOOL, F32, NUMERIC, BYTES -> null;
           };
       if (value == null) {
         return false;

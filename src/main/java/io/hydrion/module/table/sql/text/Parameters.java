@@ -2,9 +2,11 @@ package io.hydrion.module.table.sql.text;
 
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.TimeSettings;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.util.Bytes;
 import java.math.BigDecimal;
 import java.util.ArrayList;
@@ -17,8 +19,8 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The parameters of one execution of a statement. A value is read as its declared type, or else as
- * the type that its place in the statement implies. Used by one thread at a time.
+ * The parameters and settings of one execution of a statement. A value is read as its declared
+ * type, or else as the type that its place in the statement implies. Used by one thread at a time.
  */
 public final class Parameters {
   /** The longest number that is parsed exactly. It bounds the time that parsing takes. */
@@ -27,6 +29,7 @@ public final class Parameters {
   private final List<byte @Nullable []> values;
   private final List<Type.@Nullable Kind> declared;
   private final boolean describes;
+  private final TimeSettings settings;
   private final @Nullable Type[] implied;
   private boolean isCountChecked;
 
@@ -39,7 +42,11 @@ public final class Parameters {
    *     yet"
    */
   public Parameters(
-      List<byte @Nullable []> values, List<Type.@Nullable Kind> declared, boolean describes) {
+      List<byte @Nullable []> values,
+      List<Type.@Nullable Kind> declared,
+      boolean describes,
+      TimeSettings settings) {
+    this.settings = settings;
     this.values = values;
     this.declared = declared;
     this.describes = describes;
@@ -50,7 +57,18 @@ public final class Parameters {
   public static Parameters of(List<String> texts) {
     List<byte @Nullable []> values = new ArrayList<>();
     texts.forEach(text -> values.add(Bytes.utf8(text)));
-    return new Parameters(values, Collections.nCopies(texts.size(), null), false);
+    return new Parameters(
+        values, Collections.nCopies(texts.size(), null), false, TimeSettings.DEFAULT);
+  }
+
+  /** Returns other parameters without declared types, with the same settings as these. */
+  public Parameters with(List<String> texts) {
+    Parameters other = of(texts);
+    return new Parameters(other.values, other.declared, false, settings);
+  }
+
+  public TimeSettings settings() {
+    return settings;
   }
 
   public boolean isEmpty() {
@@ -94,7 +112,7 @@ public final class Parameters {
     }
     return type.kind() == target.kind() || (type.kind() == Type.Kind.DECIMAL && target.isFloat())
         ? parse(index, target)
-        : (Literal) Expressions.cast(operand(index, target), target);
+        : (Literal) SqlCasts.cast(operand(index, target), target, settings);
   }
 
   /**
@@ -168,6 +186,6 @@ public final class Parameters {
     }
     return declared.get(index) == Type.Kind.BYTES
         ? new Literal(type, value)
-        : SourceText.value(value, type);
+        : SourceText.value(value, type, settings);
   }
 }

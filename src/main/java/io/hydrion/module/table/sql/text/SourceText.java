@@ -4,6 +4,8 @@ import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.TimeSettings;
+import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Utf8;
 import io.hydrion.module.table.data.ValueText;
@@ -24,12 +26,7 @@ public final class SourceText {
   /** The longest query, in characters. */
   public static final int LENGTH_MAX = 1 << 16;
 
-  private static final Pattern OFFSET = Pattern.compile(":[\\d.]++\\s*+[+-][0:]*+[1-9]");
   private static final Pattern HEX = Pattern.compile("\\\\x\\p{XDigit}*+");
-
-  /** A date, to which PostgreSQL's drivers append midnight, the client's offset, or both. */
-  private static final Pattern DRIVER_DATE =
-      Pattern.compile("^(.{10})(?:[ T]00:00[0:.]*+)? ?(Z|[+-][\\d:]++)?\\z");
 
   private static final Pattern ELEMENT =
       Pattern.compile(
@@ -45,8 +42,9 @@ public final class SourceText {
   }
 
   /**
-   * Replaces comments by blanks, and all forms of strings by the standard one. Calcite lacks dollar
-   * quotes, fails to find the end of some comments, and mistakes others for optimizer hints.
+   * Puts unquoted names in lower case, and replaces comments by blanks, and all forms of strings by
+   * the standard one. Calcite lacks dollar quotes, fails to find the end of some comments, and
+   * mistakes others for optimizer hints.
    *
    * @throws TableException for a comment or a string that would be misread
    */
@@ -56,7 +54,7 @@ public final class SourceText {
     for (SqlToken token : SqlLexer.tokens(text)) {
       plain.append(blank(text.substring(end, token.start())));
       boolean isSpecial = token.kind() == SqlToken.Kind.STRING && !token.text().startsWith("'");
-      plain.append(isSpecial ? " '" + token.value().replace("'", "''") + "' " : token.text());
+      plain.append(isSpecial ? " '" + token.value().replace("'", "''") + "' " : token.folded());
       end = token.end();
     }
     return plain.toString();
@@ -68,32 +66,21 @@ public final class SourceText {
   }
 
   /**
-   * Refuses an offset in a string that is explicitly a TIMESTAMP without a zone. DuckDB and
-   * PostgreSQL would drop it.
-   */
-  public static void checkNoOffset(String text) {
-    if (OFFSET.matcher(text).find()) {
-      throw TableException.invalid(
-          "a TIMESTAMP can't have an offset: write it in UTC, or use TIMESTAMPTZ");
-    }
-  }
-
-  /**
    * Reads a string literal as a value of a type.
    *
    * @throws TableException if it is invalid, or if it has escapes for bytes other than PostgreSQL's
    *     hex format
    */
-  public static Literal literal(String text, Type type) {
+  public static Literal literal(String text, Type type, TimeSettings settings) {
     if (type.equals(Type.BYTES) && text.contains("\\") && !isHex(text)) {
       throw SqlState.INVALID_TEXT_REPRESENTATION.error(
           "BYTES have no escapes: write them as '\\x5C41' or X'5C41'");
     }
-    return value(Bytes.utf8(text), type);
+    return value(Bytes.utf8(text), type, settings);
   }
 
   /** Reads a literal or a parameter in our own text format, or as PostgreSQL's drivers write it. */
-  static Literal value(byte[] text, Type type) {
+  static Literal value(byte[] text, Type type, TimeSettings settings) {
     if (type.equals(Type.BYTES)) {
       String hex = text.length > 0 && text[0] == '\\' ? Bytes.string(text) : "";
       return new Literal(type, isHex(hex) ? HexFormat.of().parseHex(hex, 2, hex.length()) : text);
@@ -101,13 +88,11 @@ public final class SourceText {
     if (type.equals(Type.TEXT) && Utf8.isValid(text, 0, text.length)) {
       return new Literal(type, text);
     }
-    byte[] plain = text;
-    if (type.equals(Type.DATE) || type.equals(Type.TIMESTAMP)) {
-      String form = type.equals(Type.DATE) ? "$1" : "$1 00:00$2";
-      plain = Bytes.of(DRIVER_DATE.matcher(Bytes.string(text)).replaceFirst(form));
+    if (type.isTime()) {
+      return new Literal(type, Times.parse(text, 0, text.length, type, settings));
     }
     ColumnBuilder value = new ColumnBuilder(type, Budget.NONE);
-    ValueText.append(value, plain, 0, plain.length);
+    ValueText.append(value, text, 0, text.length);
     return new Literal(type, value.view().get(0));
   }
 

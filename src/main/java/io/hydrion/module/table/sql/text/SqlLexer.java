@@ -92,12 +92,9 @@ public final class SqlLexer {
 
   /** Consumes a name. As in PostgreSQL, its ASCII letters become lower case unless it is quoted. */
   public String name() {
-    boolean isQuoted = peek(0).kind() == Kind.QUOTED_NAME;
-    char[] name = nameAsWritten().toCharArray();
-    for (int i = 0; !isQuoted && i < name.length; i++) {
-      name[i] = name[i] <= 'Z' ? Character.toLowerCase(name[i]) : name[i];
-    }
-    return new String(name);
+    SqlToken token = peek(0);
+    String name = nameAsWritten();
+    return token.kind() == Kind.WORD ? token.folded() : name;
   }
 
   /** Consumes a name, and keeps its letter case. */

@@ -41,6 +41,18 @@ public record SqlToken(Kind kind, String text, int start) {
     return kind == Kind.WORD || kind == Kind.QUOTED_NAME;
   }
 
+  /** Returns the text. As in PostgreSQL, the ASCII letters of a word become lower case. */
+  public String folded() {
+    if (kind != Kind.WORD) {
+      return text;
+    }
+    char[] word = text.toCharArray();
+    for (int i = 0; i < word.length; i++) {
+      word[i] = word[i] <= 'Z' ? Character.toLowerCase(word[i]) : word[i];
+    }
+    return new String(word);
+  }
+
   /** Returns the offset after the token. */
   public int end() {
     return start + text.length();

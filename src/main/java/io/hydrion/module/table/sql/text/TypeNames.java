@@ -10,8 +10,7 @@ import org.jspecify.annotations.Nullable;
 /** The SQL names of the column types: the standard's, PostgreSQL's, DuckDB's and our own. */
 public final class TypeNames {
   private static final Pattern SIZED =
-      Pattern.compile(
-          "((VAR)?(CHAR|BINARY)|CHARACTER|TEXT)\\(\\d+\\)|TIMESTAMP(TZ)?\\(6\\)|FLOAT\\(53\\)");
+      Pattern.compile("(VARCHAR|(VAR)?BINARY|TEXT)\\(\\d+\\)|TIMESTAMP(TZ)?\\(6\\)|FLOAT\\(53\\)");
 
   private TypeNames() {}
 
@@ -27,8 +26,9 @@ public final class TypeNames {
       case "F32", "REAL", "FLOAT4" -> Type.F32;
       case "F64", "FLOAT", "DOUBLE", "FLOAT8" -> Type.F64;
       case "DATE" -> Type.DATE;
-      case "TIMESTAMP", "TIMESTAMPTZ" -> Type.TIMESTAMP;
-      case "TEXT", "CHAR", "CHARACTER", "VARCHAR", "STRING" -> Type.TEXT;
+      case "TIMESTAMP" -> Type.TIMESTAMP;
+      case "TIMESTAMPTZ" -> Type.TIMESTAMPTZ;
+      case "TEXT", "VARCHAR", "STRING" -> Type.TEXT;
       case "BYTES", "BINARY", "VARBINARY", "BLOB", "BYTEA" -> Type.BYTES;
       default -> null;
     };
@@ -61,7 +61,7 @@ public final class TypeNames {
   static @Nullable Type of(String written) {
     if (isDecimal(written)) {
       String digits = written.substring("DECIMAL".length());
-      return Type.parse("DECIMAL" + (digits.isEmpty() ? "(18,3)" : digits));
+      return digits.isEmpty() ? null : Type.parse("DECIMAL" + digits);
     }
     return find(
         SIZED.matcher(written).matches() ? written.substring(0, written.indexOf('(')) : written);
@@ -74,7 +74,7 @@ public final class TypeNames {
   /** Consumes the type of a column. Throws {@link TableException} if tables have no such type. */
   public static Type parse(SqlLexer in) {
     String written = read(in);
-    if (written.equals("NUMERIC")) {
+    if (written.equals("NUMERIC") || written.equals("DECIMAL")) {
       throw SqlState.FEATURE_NOT_SUPPORTED.error(
           "a NUMERIC column needs its digits, as in NUMERIC(18,6); or use DOUBLE PRECISION");
     }
@@ -82,7 +82,7 @@ public final class TypeNames {
     if (type == null) {
       throw SqlState.FEATURE_NOT_SUPPORTED.error(
           "unknown type '%s': there are BOOLEAN, INTEGER, BIGINT, REAL, DOUBLE, DECIMAL(p,s), DATE,"
-              + " TIMESTAMP, TEXT, BYTEA",
+              + " TIMESTAMP, TIMESTAMPTZ, TEXT, VARCHAR(n), BYTEA",
           Printable.abbreviate(written, 64));
     }
     return type;
