@@ -37,7 +37,7 @@ once() {
 # The Debian packages that the steps need. A script may add its own.
 packages=(redis-server redis-tools tcl tcl-tls openssl dpkg-dev shellcheck lua5.1 g++ libfaketime nftables
   iproute2 procps python3 python3-yaml e2fsprogs chromium chromium-driver curl prometheus haproxy
-  postgresql-client python3-psycopg python3-psycopg2 python3-sqlalchemy python3-pandas)
+  postgresql postgresql-client python3-psycopg python3-psycopg2 python3-sqlalchemy python3-pandas)
 command -v npm >/dev/null || packages+=(nodejs npm)
 
 install_programs() {
@@ -51,7 +51,7 @@ install_programs() {
     "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}"
   fi
   # Debian starts the services that it has just installed. Only their programs are wanted.
-  for package in redis-server prometheus haproxy; do
+  for package in redis-server prometheus haproxy postgresql; do
     [[ " ${missing[*]} " != *" $package "* ]] || "${as_root[@]}" service "$package" stop || true
   done
   src/test/compat/reference # what the tests compare with

@@ -1,7 +1,7 @@
 package io.hydrion.benchmarks;
 
 import io.hydrion.module.table.expression.Expression;
-import io.hydrion.module.table.expression.ExpressionParser;
+import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.Plan;

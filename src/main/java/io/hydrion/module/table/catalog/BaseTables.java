@@ -1,4 +1,8 @@
 package io.hydrion.module.table.catalog;
+import io.hydrion.module.table.data.TimeZones;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import io.hydrion.module.table.data.Times;
 
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.catalog.CatalogContents.Attribute;
@@ -42,7 +46,7 @@ final class BaseTables {
                   row(
                       contents.user(),
                       database,
-                      contents.now().toString().replace('T', ' ').replace("Z", "+00")));
+                      Times.formatInstant(ChronoUnit.MICROS.between(Instant.EPOCH, contents.now()), TimeZones.ofSetting(contents.settings().getOrDefault("TimeZone", "UTC")))));
           case "hydrion.settings" ->
               contents.settings().entrySet().stream()
                   .map(each -> row(each.getKey(), each.getValue()));

@@ -1,4 +1,5 @@
 package io.hydrion.module.table.catalog;
+import io.hydrion.module.table.expression.Arithmetic;
 
 import static java.util.stream.Collectors.joining;
 
@@ -129,14 +130,12 @@ final class BuiltInFunctions {
   }
 
   private static Object arithmetic(String operator, Object left, Object right, CatalogType type) {
-    if ("/%".contains(operator) && ((Number) right).doubleValue() == 0) {
-      throw TableException.value("division by zero");
-    } else if (left instanceof Double x && right instanceof Double y) {
+    if (left instanceof Double x && right instanceof Double y) {
       return switch (operator) {
         case "+" -> x + y;
         case "-" -> x - y;
         case "*" -> x * y;
-        default -> x / y;
+        default -> Arithmetic.divide(x, y);
       };
     }
     try {
@@ -151,8 +150,8 @@ final class BuiltInFunctions {
       case "+" -> Math.addExact(x, y);
       case "-" -> Math.subtractExact(x, y);
       case "*" -> Math.multiplyExact(x, y);
-      case "/" -> Math.divideExact(x, y);
-      case "%" -> x % y;
+      case "/" -> Arithmetic.divide(x, y);
+      case "%" -> Arithmetic.remainder(x, y);
       case "&" -> x & y;
       case "|" -> x | y;
       case "<<" -> x << y;

@@ -1,4 +1,6 @@
 package io.hydrion.module.table.catalog;
+import io.hydrion.module.table.data.Casts;
+import io.hydrion.module.table.data.Type;
 
 import static java.util.Objects.requireNonNull;
 import static java.util.stream.Collectors.joining;
@@ -197,7 +199,7 @@ final class CallCompiler {
     }
     return switch (source + " to " + to.kind()) {
       case "INTEGER to INTEGER" -> value -> CatalogValues.checkRange((long) value, to);
-      case "FLOAT to INTEGER" -> value -> CatalogValues.checkRange(Math.round((double) value), to);
+      case "FLOAT to INTEGER" -> value -> CatalogValues.checkRange(Casts.toLong((double) value, from.equals(CatalogType.NUMERIC) ? Type.NUMERIC : Type.F64, Type.I64), to);
       case "BOOLEAN to INTEGER" -> value -> (boolean) value ? 1L : 0L;
       case "INTEGER to BOOLEAN" -> value -> (long) value != 0;
       case "INTEGER to FLOAT", "FLOAT to FLOAT" -> value -> ((Number) value).doubleValue();

@@ -1,4 +1,7 @@
 package io.hydrion.module.table.catalog;
+import io.hydrion.util.Bytes;
+import io.hydrion.module.table.data.ValueText;
+import io.hydrion.module.table.data.Type;
 
 import static java.lang.Integer.parseInt;
 
@@ -48,8 +51,7 @@ public record CatalogType(
 
   private static final Map<String, String> ALIASES =
       Map.of(
-          "int", "int4", "double", "float8", "float", "float8", "decimal", "float8", "numeric",
-          "float8");
+          "int", "int4", "double", "float8", "float", "float8", "decimal", "numeric");
 
   /** The type of a string constant, a NULL or a parameter until its context gives it another. */
   static final CatalogType UNKNOWN = named("unknown");
@@ -58,7 +60,7 @@ public record CatalogType(
   static final CatalogType INT4 = named("int4");
   static final CatalogType INT8 = named("int8");
   static final CatalogType FLOAT8 = named("float8");
-  static final CatalogType TEXT = named("text");
+  static final CatalogType NUMERIC = named("numeric"); static final CatalogType TEXT = named("text");
 
   private static Stream<CatalogType> withArray(String line) {
     String[] fields = line.split(",", -1);
@@ -98,9 +100,8 @@ public record CatalogType(
   public static byte[] toBinary(int oid, String text) {
     CatalogType type = of(oid);
     if (type.name.equals("timestamptz")) {
-      return CatalogValues.encode(
-          ChronoUnit.MICROS.between(EPOCH, OffsetDateTime.parse(text.replace(' ', 'T'))), type);
-    }
+      long micros = ValueText.parseLong(Type.TIMESTAMPTZ, Bytes.utf8(text));
+return CatalogValues.encode(micros - ChronoUnit.MICROS.between(Instant.EPOCH, EPOCH), type); }
     Object value = CatalogValues.parse(text, type);
     if (type.kind == Kind.ARRAY) {
       CatalogType element = type.element();
@@ -149,11 +150,9 @@ public record CatalogType(
     return name.startsWith("reg");
   }
 
-  /** Returns the type that clients receive: text for OID aliases and vectors. */
+  /** Returns the type that clients receive: text for OID aliases and vectors, and a float for a decimal. */
   CatalogType printable() {
-    return isOidAlias() || isVector()
-        ? TEXT
-        : kind == Kind.ARRAY ? element().printable().array() : resolved();
+    return isOidAlias() || isVector() ? TEXT : name.equals("numeric") ? FLOAT8 : kind == Kind.ARRAY ? element().printable().array() : resolved();
   }
 
   /** Whether a value of another type is converted to this one without a cast. */

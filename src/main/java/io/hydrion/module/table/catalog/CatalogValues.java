@@ -1,4 +1,8 @@
 package io.hydrion.module.table.catalog;
+import io.hydrion.module.table.data.Doubles;
+import io.hydrion.module.table.data.Utf8;
+import io.hydrion.module.table.data.ValueText;
+import io.hydrion.module.table.data.Type;
 
 import static java.util.stream.Collectors.joining;
 
@@ -38,8 +42,7 @@ final class CatalogValues {
     }
     return switch (left) {
       case Long number -> number.compareTo((Long) right);
-      case Double number -> number.compareTo((Double) right);
-      case String text -> text.compareTo((String) right);
+      case Double number -> Long.compare(Doubles.order(number), Doubles.order((Double) right)); case String text -> Utf8.compare(text, (String) right);
       case Boolean truth -> truth.compareTo((Boolean) right);
       default -> Arrays.compare((Object[]) left, (Object[]) right, (a, b) -> compare(a, b, budget));
     };
@@ -81,24 +84,15 @@ final class CatalogValues {
 
   /** Parses the text of a value. The elements of an array remain strings. */
   static Object parse(String text, CatalogType type) {
-    try {
-      return switch (type.kind()) {
-        case STRING, PSEUDO -> text;
-        case INTEGER -> (Object) checkRange(Long.parseLong(text.strip()), type);
-        case FLOAT -> (Object) Double.parseDouble(text);
-        case BOOLEAN ->
-            switch (Bytes.lower(text.strip())) {
-              case "t", "true", "y", "yes", "on", "1" -> true;
-              case "f", "false", "n", "no", "off", "0" -> false;
-              default -> throw invalid(type);
-            };
+    return switch (type.kind()) { case STRING, PSEUDO -> text;
+case INTEGER -> (Object) checkRange(ValueText.parseLong(Type.I64, Bytes.utf8(text)), type);
+case FLOAT -> (Object) ValueText.parseDouble(Type.F64, Bytes.utf8(text));
+case BOOLEAN -> (Object) (ValueText.parseLong(Type.BOOL, Bytes.utf8(text)) != 0);
         case ARRAY ->
             parseArray(type.isVector() ? "{" + text.replace(' ', ',') + "}" : text.strip(), type);
         case OPAQUE -> throw unsupported(type);
       };
-    } catch (NumberFormatException e) {
-      throw invalid(type);
-    }
+    
   }
 
   static long checkRange(long value, CatalogType type) {
@@ -137,8 +131,7 @@ final class CatalogValues {
   static String format(Object value) {
     return switch (value) {
       case Boolean truth -> truth ? "t" : "f";
-      case Double number when Double.isFinite(number) ->
-          BigDecimal.valueOf(number).stripTrailingZeros().toPlainString();
+      case Double number -> ValueText.formatSql(Type.F64, number);
       case Object[] array ->
           Arrays.stream(array).map(CatalogValues::formatElement).collect(joining(",", "{", "}"));
       default -> value.toString();
@@ -199,7 +192,7 @@ final class CatalogValues {
                 (type.length() == 2
                     ? in.getShort()
                     : type.length() == 4 ? in.getInt() : in.getLong());
-        case FLOAT -> (Object) (type.length() == 4 ? in.getFloat() : in.getDouble());
+        case FLOAT -> { if (type.equals(CatalogType.NUMERIC)) { throw unsupported(type); } yield (Object) (type.length() == 4 ? in.getFloat() : in.getDouble()); }
         case ARRAY -> decodeArray(in, type);
         case OPAQUE -> throw unsupported(type);
       };

@@ -223,7 +223,7 @@ final class TermParser {
       String text = in.next().text();
       CatalogType type =
           !text.matches("\\d+")
-              ? CatalogType.FLOAT8
+              ? CatalogType.NUMERIC
               : text.length() < 10 ? CatalogType.INT4 : CatalogType.INT8;
       return new Constant(CatalogValues.parse(text, type), type);
     } else if (in.isAt(SqlToken.Kind.PARAMETER) && in.peek(0).text().matches("\\$[1-9]\\d{0,4}")) {

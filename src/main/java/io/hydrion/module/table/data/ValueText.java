@@ -50,7 +50,9 @@ public final class ValueText {
   }
 
   /** Reads a value whose storage is a long. Space around it is ignored. */
-  public static long parseLong(Type type, byte[] a, int off, int len) {
+  public static long parseLong(Type type, byte[] text) { return parseLong(type, text, 0, text.length); }
+
+static long parseLong(Type type, byte[] a, int off, int len) {
     checkLength(type, a, off, len);
     return switch (type.kind()) {
       case BOOL -> parseBool(a, off, len);
@@ -89,7 +91,9 @@ public final class ValueText {
   }
 
   /** Reads a value whose storage is a double. Space around it is ignored. */
-  public static double parseDouble(Type type, byte[] a, int off, int len) {
+  public static double parseDouble(Type type, byte[] text) { return parseDouble(type, text, 0, text.length); }
+
+static double parseDouble(Type type, byte[] a, int off, int len) {
     checkLength(type, a, off, len);
     String text = Bytes.string(a, off, len).strip();
     switch (Bytes.lower(text)) {

@@ -17,7 +17,7 @@ import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.encoding.Longs;
 import io.hydrion.module.table.encoding.Packer;
 import io.hydrion.module.table.expression.Expression;
-import io.hydrion.module.table.expression.ExpressionParser;
+import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.module.table.gpu.DeviceException.Kind;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.Plan;

@@ -71,7 +71,7 @@ record SetConfig(List<Call> calls) {
       settings.set(
           name,
           text(call.arguments.get(1), values),
-          ValueText.parseLong(Type.BOOL, isLocal, 0, isLocal.length) != 0);
+          ValueText.parseLong(Type.BOOL, isLocal) != 0);
       row.add(Bytes.utf8(settings.get(name)));
     }
     return row;

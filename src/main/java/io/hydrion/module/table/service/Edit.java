@@ -1,11 +1,13 @@
 package io.hydrion.module.table.service;
+import io.hydrion.module.table.expression.SqlCasts;
+import io.hydrion.module.table.data.TimeSettings;
 
 import io.hydrion.execution.Request;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.cpu.TableUpdates;
 import io.hydrion.module.table.expression.Expression;
-import io.hydrion.module.table.expression.ExpressionParser;
+import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.plan.Plan;
 import java.util.LinkedHashMap;
@@ -28,21 +30,19 @@ record Edit(@Nullable String condition, @Nullable Map<String, String> values)
 
   TableUpdates.Change of(Table table, Query query) {
     Plan scan = new Plan.Scan("", table);
-    Map<String, Expression> expressions = null;
+    ExpressionParser parser = ExpressionParser.of(query.now(), query.budget()); Map<String, Expression> expressions = null;
     if (values != null) {
       expressions = new LinkedHashMap<>();
       for (Map.Entry<String, String> value : values.entrySet()) {
-        expressions.put(value.getKey(), expression(value.getValue(), scan));
+        expressions.put(value.getKey(), SqlCasts.cast(parser.read(value.getValue(), scan::column), table.schema().column(value.getKey()).type(), TimeSettings.DEFAULT));
       }
     }
     return TableUpdates.preview(
         table,
-        condition == null ? Expressions.TRUE : expression(condition, scan),
+        condition == null ? Expressions.TRUE : parser.read(condition, scan::column),
         expressions,
         query);
   }
 
-  private static Expression expression(String text, Plan scan) {
-    return ExpressionParser.parse(text, scan::column);
-  }
+
 }

@@ -38,7 +38,6 @@ final class SqlRows {
    */
   private static final String NUMBERED = Column.ROW_NUMBER.name();
 
-  private static final Pattern POSITION = Pattern.compile("( at )?line \\d+, column \\d+(: )?");
 
   /**
    * The rows of VALUES are added in batches, which end when their expressions have this many
@@ -291,8 +290,7 @@ final class SqlRows {
     try {
       return plan(select, scans);
     } catch (TableException e) {
-      String message = POSITION.matcher(String.valueOf(e.getMessage())).replaceFirst("");
-      throw e.withMessage("%s", message);
+      throw e.withoutPosition();
     }
   }
 

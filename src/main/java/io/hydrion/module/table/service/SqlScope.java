@@ -1,4 +1,5 @@
 package io.hydrion.module.table.service;
+import io.hydrion.module.table.sql.ExpressionParser;
 
 import io.hydrion.execution.Request;
 import io.hydrion.module.table.Table;
@@ -71,7 +72,10 @@ final class SqlScope {
         call -> sources.computeIfAbsent(call.function(), any -> live.open(request, call)));
   }
 
-  /** Whether the statement reads a table or view, directly or not. */
+  /** Returns the parser for the expressions of the command's stages. */
+ExpressionParser expressions() { return ExpressionParser.of(query.now(), query.budget()); }
+
+/** Whether the statement reads a table or view, directly or not. */
   boolean reads(String name) {
     return dependencies.views.containsKey(name) || dependencies.tables.contains(name);
   }
@@ -177,10 +181,10 @@ final class SqlScope {
   }
 
   /** Returns the definition of a new view. */
-  View define(int database, String name, String select, List<Scan> tables) {
+  View define(int database, String name, String select, List<Scan> tables, Parameters session) {
     String text = withDeclaredColumns(select);
     Map<String, List<Field>> columns = new LinkedHashMap<>();
-    columns.put(name, planDefinition(text, tables, null, Parameters.of(List.of())).fields());
+    columns.put(name, planDefinition(text, tables, null, session).fields());
     for (String relation : Dependencies.names(text)) {
       View view = dependencies.views.get(relation);
       if (view != null) {
@@ -197,7 +201,7 @@ final class SqlScope {
    */
   private Plan planDefinition(
       String text, List<Scan> tables, @Nullable View owner, Parameters outer) {
-    return plan(text, named(text, tables), tables, outer.with(List.of()), owner);
+    return plan(text, named(text, tables), tables, outer.forView(owner == null), owner);
   }
 
   private static List<Scan> named(String text, List<Scan> tables) {

@@ -8,7 +8,7 @@ import io.hydrion.module.table.data.TimeZones;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Input;
-import io.hydrion.module.table.expression.ExpressionParser;
+import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.module.table.gpu.GpuEngine.Choice;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.AggregateCall.Kind;
@@ -53,7 +53,7 @@ final class TableStages {
      *
      * @param tables the command's tables, by key name
      */
-    Plan apply(Plan input, Map<String, Plan> tables);
+    Plan apply(Plan input, Map<String, Plan> tables, ExpressionParser parser);
   }
 
   /** An SQL statement whose result is the input of the later stages, instead of the first table. */
@@ -61,8 +61,7 @@ final class TableStages {
 
   /** An expression, with the optional name of its result column. */
   private record Item(String text, @Nullable String name) {
-    Expression of(Plan input) {
-      return ExpressionParser.parse(text, input::column);
+    Expression of(Plan input, ExpressionParser parser) { return parser.read(text, input::column);
     }
 
     String name(Plan input, Expression e) {
@@ -73,9 +72,9 @@ final class TableStages {
   }
 
   private record Reduction(Kind kind, boolean distinct, Item of) {
-    AggregateCall call(Plan input) {
+    AggregateCall call(Plan input, ExpressionParser parser) {
       boolean rows = of.text.equals("*");
-      return new AggregateCall(kind, rows ? null : of.of(input), distinct);
+      return new AggregateCall(kind, rows ? null : of.of(input, parser), distinct);
     }
 
     String name() {
@@ -85,8 +84,8 @@ final class TableStages {
   }
 
   private record Order(Item by, boolean descending) {
-    SortKey key(Plan input) {
-      Expression value = by.of(input);
+    SortKey key(Plan input, ExpressionParser parser) {
+      Expression value = by.of(input, parser);
       return descending ? SortKey.descending(value) : SortKey.ascending(value);
     }
   }
@@ -203,8 +202,7 @@ final class TableStages {
     return apply(
         first == null
             ? firstTable(tables)
-            : scope.plan(first.text, scans(tables), first.parameters),
-        tables);
+            : scope.plan(first.text, scans(tables), first.parameters), tables, scope.expressions());
   }
 
   private static Plan firstTable(Map<String, Plan> tables) {
@@ -214,10 +212,10 @@ final class TableStages {
     return tables.values().iterator().next();
   }
 
-  private Plan apply(Plan input, Map<String, Plan> tables) {
+  private Plan apply(Plan input, Map<String, Plan> tables, ExpressionParser parser) {
     Plan plan = input;
     for (Stage stage : stages) {
-      plan = stage.apply(plan, tables);
+      plan = stage.apply(plan, tables, parser);
     }
     return plan;
   }
@@ -238,8 +236,19 @@ final class TableStages {
         first == null
             ? firstTable(tables)
             : Sql.planIfShort(first.text, scans(tables), first.parameters, query.now());
-    return input == null ? null : apply(input, tables);
-  }
+    ExpressionParser cached = new ExpressionParser((text, scans, parameters) -> {
+  Plan known = Sql.planIfShort(text, scans, parameters, query.now());
+  if (known == null) { throw new NotCachedException(); }
+  return known;
+});
+try { return input == null ? null : apply(input, tables, cached); } catch (NotCachedException e) { return null; } }
+
+/** Signals that an expression has to be planned, which takes too long for an event loop. */
+private static final class NotCachedException extends RuntimeException {
+  private static final long serialVersionUID = 1;
+
+  NotCachedException() { super(null, null, false, false); }
+}
 
   private void next() {
     if (first == null && stages.isEmpty() && accept("sql")) {
@@ -247,8 +256,8 @@ final class TableStages {
     } else if (accept("filter")) {
       String condition = text();
       stages.add(
-          (input, tables) ->
-              new Plan.Filter(input, ExpressionParser.parse(condition, input::column)));
+          (input, tables, parser) ->
+              new Plan.Filter(input, parser.read(condition, input::column)));
     } else if (accept("project")) {
       project(items());
     } else if (accept("join")) {
@@ -260,9 +269,9 @@ final class TableStages {
     } else if (accept("limit")) {
       long offset = number(0, Long.MAX_VALUE);
       long count = number(0, Long.MAX_VALUE);
-      stages.add((input, tables) -> new Plan.Limit(input, offset, count));
+      stages.add((input, tables, parser) -> new Plan.Limit(input, offset, count));
     } else if (accept("distinct")) {
-      stages.add((input, tables) -> new Plan.Distinct(input));
+      stages.add((input, tables, parser) -> new Plan.Distinct(input));
     } else if (accept("format")) {
       if (accept("arrow")) {
         format = TableReplies.Format.ARROW;
@@ -332,8 +341,8 @@ final class TableStages {
 
   private void project(List<Item> items) {
     stages.add(
-        (input, tables) -> {
-          List<Expression> values = items.stream().map(item -> item.of(input)).toList();
+        (input, tables, parser) -> {
+          List<Expression> values = items.stream().map(item -> item.of(input, parser)).toList();
           return new Plan.Project(input, values, names(input, items, values));
         });
   }
@@ -365,7 +374,7 @@ final class TableStages {
     }
     Plan.JoinKind how = kind;
     stages.add(
-        (input, tables) -> {
+        (input, tables, parser) -> {
           Plan table = tables.get(name);
           if (table == null) {
             throw TableException.invalid("'%s' is not among the keys of the query", name);
@@ -399,11 +408,11 @@ final class TableStages {
       reductions.add(new Reduction(distinct ? Kind.COUNT : kind(function), distinct, item()));
     }
     stages.add(
-        (input, tables) -> {
-          List<Expression> values = keys.stream().map(item -> item.of(input)).toList();
+        (input, tables, parser) -> {
+          List<Expression> values = keys.stream().map(item -> item.of(input, parser)).toList();
           List<String> names = new ArrayList<>(names(input, keys, values));
           reductions.forEach(reduction -> names.add(reduction.name()));
-          List<AggregateCall> calls = reductions.stream().map(r -> r.call(input)).toList();
+          List<AggregateCall> calls = reductions.stream().map(r -> r.call(input, parser)).toList();
           return new Plan.Aggregate(input, values, calls, names);
         });
   }
@@ -429,8 +438,8 @@ final class TableStages {
       orders.add(new Order(by, descending));
     }
     stages.add(
-        (input, tables) ->
-            new Plan.Sort(input, orders.stream().map(order -> order.key(input)).toList()));
+        (input, tables, parser) ->
+            new Plan.Sort(input, orders.stream().map(order -> order.key(input, parser)).toList()));
   }
 
   // ---- arguments

@@ -1,4 +1,5 @@
 package io.hydrion.module.table.sql;
+import io.hydrion.module.table.data.Utf8;
 
 import io.hydrion.module.table.data.DatePattern;
 import io.hydrion.module.table.data.ParsedTime;
@@ -121,7 +122,7 @@ final class Literals {
   private static final class Utf8Order extends Collator {
     @Override
     public int compare(String a, String b) {
-      return Arrays.compareUnsigned(Bytes.utf8(a), Bytes.utf8(b));
+      return Utf8.compare(a, b);
     }
 
     @Override

@@ -163,7 +163,7 @@ final class Scalars {
     return e.type().equals(Type.TEXT)
             && e instanceof Literal constant
             && constant.value() instanceof byte[] text
-        ? SourceText.literal(new String(text, StandardCharsets.UTF_8), target, settings)
+        ? parameters.constant(new String(text, StandardCharsets.UTF_8), target)
         : SqlCasts.cast(e, target, settings);
   }
 

@@ -1,4 +1,5 @@
 package io.hydrion.module.table.typed;
+import java.util.HexFormat;
 
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Utf8;
@@ -72,13 +73,15 @@ public final class ColumnType<V> {
   /** Formats a value as a literal for use in a query expression. */
   String literal(V value) {
     byte[] bytes = encoder.apply(value);
-    if (!Utf8.isValid(bytes, 0, bytes.length)) {
-      throw new IllegalArgumentException("bytes in an expression must be UTF-8");
-    }
-    // Write decimals without a CAST, which would round them to the column's scale.
-    return stored.kind() == Type.Kind.DECIMAL
-        ? text(bytes)
-        : "CAST('" + text(bytes).replace("'", "''") + "' AS " + stored + ")";
+    
+    // A CAST would round a decimal to the column's scale. Look-ups without one also share a plan.
+String quoted = "'" + text(bytes).replace("'", "''") + "'";
+return switch (stored.kind()) {
+  case I32, I64, DECIMAL -> text(bytes);
+  case TEXT, DATE -> quoted;
+  case BYTES -> "X'" + HexFormat.of().formatHex(bytes) + "'";
+  default -> "CAST(" + quoted + " AS " + stored + ")";
+};
   }
 
   private static String text(byte[] bytes) {

@@ -77,7 +77,7 @@ VIEW pg_index AS SELECT oid indexrelid, relation indrelid, 1::int2 indnatts, 1::
 
 VIEW pg_type AS SELECT oid, name typname, 11::oid typnamespace, 10::oid typowner, length typlen,
     length BETWEEN 1 AND 8 typbyval, CASE kind WHEN 'PSEUDO' THEN 'p' ELSE 'b' END::char typtype,
-    CASE WHEN kind IN ('INTEGER', 'FLOAT') OR name = 'numeric' THEN 'N'
+    CASE WHEN kind IN ('INTEGER', 'FLOAT') THEN 'N'
       WHEN name IN ('date', 'timestamp', 'timestamptz') THEN 'D'
       WHEN kind = 'OPAQUE' THEN 'U' ELSE left(kind, 1) END::char typcategory,
     false typispreferred, true typisdefined, ','::char typdelim, 0::oid typrelid,
@@ -111,7 +111,7 @@ VIEW pg_collation AS SELECT 100::oid oid, 'default'::name collname, 11::oid coll
 
 VIEW pg_database AS SELECT oid, name datname, 10::oid datdba, 6 encoding, 'c'::char datlocprovider,
     false datistemplate, true datallowconn, -1 datconnlimit, 0::oid datfrozenxid, 0::oid datminmxid,
-    1663::oid dattablespace, 'C' datcollate, 'C' datctype, NULL daticulocale, NULL datcollversion,
+    1663::oid dattablespace, 'C' datcollate, 'C.UTF-8' datctype, NULL daticulocale, NULL datcollversion,
     NULL::text[] datacl
   FROM hydrion.databases;
 
@@ -347,19 +347,19 @@ FUNCTION nullif(anyelement, anyelement) anyelement CALLED ON NULL AS
   CASE WHEN $1 = $2 THEN NULL ELSE $1 END;
 FUNCTION "+", "-", "*", "/", "%", "&", "|", "<<", ">>"(anyelement, anyelement) anyelement;
 FUNCTION abs(anyelement) anyelement AS greatest($1, -$1);
-FUNCTION round(float8) float8 AS $1::int8;
-FUNCTION round(float8, int4) float8 AS round($1 * ('1e' || $2)::float8) / ('1e' || $2)::float8;
+FUNCTION round(anyelement) numeric AS $1::int8;
+FUNCTION round(numeric, int4) numeric AS round($1 * ('1e' || $2)::numeric) / ('1e' || $2)::numeric;
 
 -- Casts to varchar(n) and numeric(p, s) call these.
 FUNCTION apply_modifiers(text, int4) text AS left($1, $2);
-FUNCTION apply_modifiers(float8, int4, int4) float8 AS round($1, $3);
+FUNCTION apply_modifiers(numeric, int4, int4) numeric AS round($1, $3);
 
 -- ---- Aggregates
 
 FUNCTION count(anyarray) int8;
 FUNCTION sum(int8[]) int8;
 FUNCTION sum(float8[]) float8;
-FUNCTION avg(float8[]) float8 AS (SELECT sum(x) / count(x) FROM unnest($1) x);
+FUNCTION avg(numeric[]) numeric AS (SELECT sum(x) / count(x) FROM unnest($1) x);
 FUNCTION min, least, bool_and(anyarray) anyelement AS (SELECT unnest($1) ORDER BY 1 LIMIT 1);
 FUNCTION max, greatest, bool_or(anyarray) anyelement AS
   (SELECT unnest($1) ORDER BY 1 DESC NULLS LAST LIMIT 1);

@@ -6,7 +6,7 @@ import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.data.Type;
-import io.hydrion.module.table.expression.ExpressionParser;
+import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.JoinKind;

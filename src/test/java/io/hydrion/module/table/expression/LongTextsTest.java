@@ -1,4 +1,5 @@
 package io.hydrion.module.table.expression;
+import io.hydrion.module.table.sql.ExpressionParser;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;

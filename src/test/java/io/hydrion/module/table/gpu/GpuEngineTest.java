@@ -21,7 +21,7 @@ import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
-import io.hydrion.module.table.expression.ExpressionParser;
+import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.format.TableLog;
 import io.hydrion.module.table.gpu.GpuEngine.Choice;

@@ -1,7 +1,6 @@
 package io.hydrion.module.table.sql;
-
-import static org.assertj.core.api.Assertions.assertThat;
-
+import io.hydrion.module.table.sql.text.TypeNames;
+import io.hydrion.module.table.sql.text.SqlLexer;
 import io.hydrion.Hydrion;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
@@ -20,119 +19,66 @@ import java.util.List;
 import java.util.Random;
 import java.util.StringJoiner;
 import org.junit.jupiter.api.Test;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-/** Tests that random SQL statements modify the server's tables in the same way as DuckDB's. */
+/** Tests that random SQL statements, in random zones, change our tables as they change PostgreSQL's. */
 @Integration
 class RandomChangesTest extends SqlPortFixture {
   private static final List<String> TYPES =
-      List.of(
-          "INTEGER", "BIGINT", "DECIMAL(12,2)", "DOUBLE", "VARCHAR", "DATE", "TIMESTAMP", "BOOL");
+      List.of("INTEGER", "BIGINT", "DECIMAL(12,2)", "FLOAT8", "VARCHAR", "DATE", "TIMESTAMP", "TIMESTAMPTZ", "BOOL");
 
-  private static Object sql(Hydrion server, String first, String statement) {
-    String second = first.equals("a") ? "b" : "a";
-    String bytes = Bytes.string(Bytes.utf8(statement));
-    return CommandTest.run(server.client(), "TABLE.SQL", "2", first, second, bytes);
-  }
-
-  /**
-   * Runs about half of the changes through the PostgreSQL port. Returns the number of rows, or the
-   * error.
-   */
-  private Object change(String table, String statement) {
-    try {
-      return statement.length() % 2 == 0
-          ? port.change(statement)
-          : sql(port.server, table, statement);
-    } catch (SQLException e) {
-      return e.getMessage();
-    }
-  }
-
-  private static void create(Hydrion server, Duck duck, String name, Random random)
-      throws IOException, SQLException {
+  private void create(Postgres postgres, String name, Random random) throws SQLException {
     List<String> names = new ArrayList<>(RandomSql.NAMES);
     Collections.shuffle(names, random);
     StringJoiner columns = new StringJoiner(", ", " (", ")");
+    Schema.Builder schema = Schema.builder();
     for (int i = 2 + random.nextInt(5); i > 0; i--) {
       String type = TYPES.get(random.nextInt(TYPES.size()));
       columns.add(Duck.quoted(names.get(i)) + " " + type + (i == 4 ? " NOT NULL" : ""));
+      schema.nullable(names.get(i), TypeNames.parse(new SqlLexer(type)));
     }
-    String statement = "CREATE OR REPLACE TABLE " + name + columns;
-    assertThat(sql(server, name, statement)).isEqualTo("OK");
-    var reply = (List<?>) server.client().call("TABLE.QUERY", "1", name);
-    Schema.Builder schema = Schema.builder();
-    for (int i = 0; i < ((List<?>) reply.get(0)).size(); i++) {
-      schema.nullable(cell(reply.get(0), i), Type.parse(cell(reply.get(1), i)));
+    for (String sql : List.of("DROP TABLE IF EXISTS " + name, "CREATE TABLE " + name + columns)) {
+      port.change(sql);
+      postgres.change(sql);
     }
-    duck.add(name, Table.empty(schema.build()));
-    duck.change(statement);
+    postgres.tables.put(name, Table.empty(schema.build()));
     if (random.nextBoolean()) {
-      server.client().call("TABLE.INDEX", name, names.get(1));
+      port.server.client().call("TABLE.INDEX", name, names.get(1));
     }
-  }
-
-  private static String cell(Object row, int i) {
-    Object value = ((List<?>) row).get(i);
-    return value instanceof byte[] text ? new String(text, StandardCharsets.UTF_8) : "" + value;
-  }
-
-  private static List<String> rows(Hydrion server, String name) {
-    var reply = (List<?>) server.client().call("TABLE.QUERY", "1", name);
-    List<String> rows = new ArrayList<>();
-    for (Object row : (List<?>) reply.get(2)) {
-      StringBuilder text = new StringBuilder();
-      for (int i = 0; i < ((List<?>) row).size(); i++) {
-        Type type = Type.parse(cell(reply.get(1), i));
-        String value = cell(row, i);
-        boolean isNull = value.equals("null");
-        if (type.equals(Type.BOOL) && !isNull) {
-          value = "" + value.equals("1");
-        }
-        text.append(Duck.text(value, !isNull && type.isNumber())).append('|');
-      }
-      rows.add(text.toString());
-    }
-    return rows.stream().sorted().toList();
   }
 
   @Test
-  void changes_areThoseOfDuckDb() throws IOException, SQLException {
-    long seed = TestSeed.get();
-    Hydrion server = port.server;
-    port.change("CREATE TABLE b (x INTEGER)");
+  void changes_areThoseOfPostgres() throws Exception {
     long changed = 0;
     for (int round = 0; round < TestEffort.times(2); round++) {
-      Random random = new Random(seed + round);
-      try (Duck duck = new Duck()) {
-        create(server, duck, "a", random);
-        create(server, duck, "b", random);
-        RandomSql generator = new RandomSql(random, duck.tables);
-        for (int i = 0; i < 50; i++) {
-          changed += compare(server, duck, generator.change(), seed + round);
-        }
+      Random random = new Random(TestSeed.get() + round);
+      Postgres postgres = postgres();
+      create(postgres, "a", random);
+      create(postgres, "b", random);
+      RandomSql generator = new RandomSql(random, postgres.tables);
+      for (int i = 0; i < 70; i++) {
+        postgres.setZone(random);
+        changed += compare(postgres, generator.change().ours());
       }
     }
     assertThat(changed).isGreaterThan(200);
   }
 
-  private long compare(Hydrion server, Duck duck, RandomSql.Query change, long seed)
-      throws SQLException {
-    String table = change.ours().replaceFirst("^(INSERT INTO|UPDATE|DELETE FROM) (.).*", "$2");
-    String which = "seed " + seed + ": " + change.ours();
-    long rows = 0;
-    try {
-      rows = duck.change(change.theirs());
-      assertThat(change(table, change.ours())).as("%s", which).isEqualTo(rows);
-    } catch (SQLException e) {
-      // DuckDB's narrower types may overflow where ours do not.
-      if (!e.getMessage().contains("Out of Range")) {
-        assertThat(e.getMessage()).as("%s", which).contains("NOT NULL constraint");
-        assertThat(change(table, change.ours())).asString().contains("can't be NULL");
-      }
-    }
-    assertThat(rows(server, table))
-        .as("%s", which)
-        .isEqualTo(duck.expected("SELECT * FROM " + table).stream().sorted().toList());
-    return rows;
+  private long compare(Postgres postgres, String change) throws SQLException {
+    String table = change.replaceFirst("(?s)^(INSERT INTO|UPDATE|DELETE FROM) (.).*", "$2");
+long rows;
+try {
+  rows = postgres.change(change);
+} catch (SQLException e) {
+  // Any other error is about SQL that PostgreSQL lacks, or an overflow of its narrower types.
+  if (e.getSQLState().equals("23502")) {
+    assertThatThrownBy(() -> port.change(change), "%s", change).hasMessageContaining("can't be NULL");
   }
+  return 0;
+}
+assertThatCode(() -> assertThat(port.change(change)).isEqualTo(rows)).as(change).doesNotThrowAnyException();
+assertThat(postgres.compare("SELECT * FROM " + table + " /* after " + change + " */", false)).isEqualTo(Postgres.Verdict.SAME);
+return rows; }
 }

@@ -25,7 +25,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Compares our engine with DuckDB on random queries written as people would, without parentheses or
+ * Compares our engine with PostgreSQL on random queries written as people would, without parentheses or
  * quotes and with colliding names. Either engine may reject a query, but if both accept it, the
  * results must match.
  */
@@ -41,7 +41,7 @@ class RandomDialectTest extends SqlPortFixture {
       operators: SELECT a, {bool} FROM t ; SELECT a, {int} FROM t ; SELECT a, {text} FROM t
       operators: SELECT a FROM t WHERE {bool} ; SELECT a, {truth} {link} {link} FROM t
       operators: SELECT a, {bool} {link} FROM t ; SELECT a, NOT {truth} {link} {link} {link} FROM t
-      int: {atom} ; {int} + {int} ; {int} - {int} ; {int} * {int} ; {int} % {int} ; - {int}
+      int: {atom} ; {int} + {int} ; {int} - {int} ; {int} * {int} ; {int} % {int} ; {int} / {int} ; - {int}
       int: + {int} ; ({int}) ; {atom}::BIGINT ; {truth}::INT ; {int} {comment} ; LENGTH({text})
       int: CASE WHEN {bool} THEN {int} ELSE {int} END ; CASE {int} WHEN {int} THEN {int} END
       int: IFNULL({int}, {int}) ; SIGN({int})::INT ; ROUND({int} * 5, -1) ; NULLIF({int}, {int})
@@ -51,7 +51,7 @@ class RandomDialectTest extends SqlPortFixture {
       text: {string} ; {text} || {text} ; {text} || {int} ; {int} || {text} ; {atom}::TEXT
       text: UPPER({text}) ; LOWER({text}) ; LTRIM({text}) ; RTRIM({text}, {text})
       text: TRIM({side} {text} FROM {text}) ; SUBSTRING({text} FROM 1 + 1 FOR 2 * 1)
-      text: FORMAT('{}:{:3}', {text}, {int}) ; PRINTF('%03d%s', {int}, {text}) ; $$'$$ ; E'\\t'
+      text: FORMAT('%s:%s', {text}, {bool}) ; PRINTF('%03d%s', {int}, {text}) ; $$'$$ ; E'\\t'
       side: BOTH ; LEADING ; TRAILING
       string: s ; S ; '1' ; '%' ; ' a ' ; '' ; 'ßİΣ' ; '--' ; '/*'
       truth: p ; q ; p ; q ; TRUE ; FALSE
@@ -73,7 +73,7 @@ class RandomDialectTest extends SqlPortFixture {
       any: ANY ; ALL ; SOME
 
       subqueries: SELECT a, {test} FROM t ; SELECT a FROM t WHERE {test}
-      subqueries: SELECT a, m {link} FROM (SELECT a, p, q, {test} AS m FROM t) WHERE m {link}
+      subqueries: SELECT a, m {link} FROM (SELECT a, p, q, {test} AS m FROM t) d WHERE m {link}
       subqueries: SELECT a, p, {test} FROM (SELECT q, b, {member} AS p, a + 1 AS a FROM t) t
       subqueries: SELECT a, z FROM t LEFT JOIN {other} ON z = b AND {test}
       subqueries: SELECT a, z FROM t {join} {other} ON {on}
@@ -90,7 +90,7 @@ class RandomDialectTest extends SqlPortFixture {
 
       derived: SELECT {distinct} {own}, {scalar} FROM {source} x
       derived: SELECT {own} FROM {source} x WHERE {filter} ; SELECT {filter} FROM {source} x
-      derived: WITH x AS (SELECT * FROM {source}) SELECT {scalar}, {scalar} FROM x WHERE {filter}
+      derived: WITH x AS (SELECT * FROM {source} x) SELECT {scalar}, {scalar} FROM x WHERE {filter}
       derived: SELECT {own}, SUM({scalar}) FROM {source} x GROUP BY 1
       derived: SELECT {own} FROM {source} x ORDER BY {scalar} NULLS LAST, 1 NULLS LAST LIMIT 3
       derived: SELECT c, {scalar} FROM u {join} {source} x ON c = {own}
@@ -98,13 +98,13 @@ class RandomDialectTest extends SqlPortFixture {
       source: t ; (SELECT {distinct} {own} AS b, {own} AS a FROM {source} x)
       source: (SELECT 7 AS k, b, {scalar} AS a FROM {source} x)
       source: (SELECT b, a FROM {source} x WHERE {filter})
-      source: (SELECT COUNT(*) AS a, b FROM {source} GROUP BY b)
-      source: (SELECT b, a FROM {source} UNION ALL SELECT a, c FROM u)
-      source: (SELECT b, a FROM {source} ORDER BY a NULLS LAST, b NULLS LAST LIMIT 5)
-      source: (SELECT b, COUNT(*) OVER (PARTITION BY a) AS a FROM {source})
+      source: (SELECT COUNT(*) AS a, b FROM {source} x GROUP BY b)
+      source: (SELECT b, a FROM {source} x UNION ALL SELECT a, c FROM u)
+      source: (SELECT b, a FROM {source} x ORDER BY a NULLS LAST, b NULLS LAST LIMIT 5)
+      source: (SELECT b, COUNT(*) OVER (PARTITION BY a) AS a FROM {source} x)
       source: (SELECT c AS b, x.a FROM u LEFT JOIN {source} x ON c = b) ; (SELECT 1 AS b, 2 AS a)
       source: (SELECT b, a FROM {source} y TABLESAMPLE 1000 ROWS)
-      source: (SELECT b, a + FLOOR(RANDOM())::INT AS a FROM {source})
+      source: (SELECT b, a + FLOOR(RANDOM())::INT AS a FROM {source} x)
       own: x.a ; x.b ; x.a + 1 ; x.b - x.a
       scalar: (SELECT COUNT(*) {matches}) ; (SELECT MAX(y.a) {matches}) + {own}
       filter: {not} EXISTS (SELECT 1 {matches}) ; {own} {not} IN (SELECT y.a {matches})
@@ -134,7 +134,7 @@ class RandomDialectTest extends SqlPortFixture {
       from: FROM u w {join} t x ON c = b ; FROM t x, u w ; FROM t x JOIN u w USING (a)
       from: FROM u w {join} t x ON c + 1 = b * 2 ; FROM u w JOIN u z ON w.a = -z.a + 3, t x
       far: x.a ; x.b ; w.c ; w.c - x.b
-      deep: (SELECT SUM(v) FROM ({middle})) ; ({middle} ORDER BY v NULLS LAST LIMIT 1)
+      deep: (SELECT SUM(v) FROM ({middle}) d) ; ({middle} ORDER BY v NULLS LAST LIMIT 1)
       holds: {not} EXISTS ({middle}) ; {far} {not} IN ({middle}) ; {deep} {compare} {far}
       middle: SELECT m.a + {far} AS v FROM t m WHERE m.b {compare} {far}
       middle: SELECT m.a AS v FROM t m WHERE {not} EXISTS (SELECT 1 {inmost})
@@ -152,7 +152,7 @@ class RandomDialectTest extends SqlPortFixture {
       names: SELECT {item}, {item} FROM (SELECT -a {alias}, b + 1 {alias} FROM t) {table} {order}
       names: WITH {table}(b, a) AS (SELECT a, c FROM u) SELECT {item}, {item} FROM {table} {order}
       names: SELECT {item}, (SELECT MAX(c + {value}) FROM u {table} {where}) FROM t {order}
-      names: SELECT {word}, {word} + 1 FROM (SELECT a AS {word} FROM t) WHERE {word} > 0
+      names: SELECT {word}, {word} + 1 FROM (SELECT a AS {word} FROM t) d WHERE {word} > 0
       names: SELECT {value} n, {item} FROM t WHERE n {compare} {value} {order}
       table: t ; T ; u ; t
       name: a ; b ; A ; B
@@ -216,7 +216,7 @@ class RandomDialectTest extends SqlPortFixture {
   @ParameterizedTest
   @ValueSource(
       strings = {"operators", "subqueries", "derived", "grouped", "nested", "names", "clauses"})
-  void queries_haveTheAnswersOfDuckDbOrNone(String rule) throws IOException, SQLException {
+  void queries_haveTheAnswersOfPostgresOrNone(String rule) throws Exception {
     long seed = TestSeed.get();
     List<String> words =
         SqlParser.create("").getMetadata().getTokens().stream()
@@ -228,29 +228,26 @@ class RandomDialectTest extends SqlPortFixture {
     int invalid = 0;
     for (int round = 0; round < TestEffort.times(1); round++) {
       random.setSeed(seed + round);
-      try (Duck duck = port.newDuck()) {
-        addTables(duck);
-        for (int i = 0; i < QUERIES; i++) {
-          rules.put("word", List.of(words.get(random.nextInt(words.size()))));
-          String sql = expand(rule, 0);
-          try {
-            List<String> expected = duck.expected(sql).stream().sorted().toList();
-            if (duck.actual(sql).stream().sorted().toList().equals(expected)) {
-              equal++;
-            } else {
-              wrong.add("\nseed " + (seed + round) + ": " + sql);
-            }
-          } catch (SQLException e) {
-            invalid++;
-          } catch (TableException e) {
-            refused++;
-          }
-        }
-      }
+      Postgres postgres = postgres();
+addTables(postgres);
+for (int accepted = 0; accepted < QUERIES && invalid < 100 * QUERIES * (round + 1); accepted++) {
+  rules.put("word", List.of(words.get(random.nextInt(words.size()))));
+  
+  String sql = expand(rule, 0);
+  try {
+    switch (postgres.compare(sql, false)) {
+      case SAME -> equal++;
+      case REFUSED -> refused++;
+      case INVALID -> { invalid++; accepted--; }
+    }
+  } catch (AssertionError e) {
+    wrong.add("seed " + (seed + round) + ": " + e.getMessage());
+  }
+}
     }
     System.out.printf("%s: %d equal, %d refused, %d invalid%n", rule, equal, refused, invalid);
     assertThat(wrong).isEmpty();
-    assertThat(equal).isGreaterThan(2 * refused).isGreaterThan(invalid / 2);
+    assertThat(equal).isGreaterThan(2 * refused).isGreaterThan(TestEffort.times(QUERIES) / 2);
   }
 
   private String expand(String rule, int depth) {
@@ -262,7 +259,7 @@ class RandomDialectTest extends SqlPortFixture {
   }
 
   /** Creates the test tables. Table t contains every combination of two boolean values. */
-  private void addTables(Duck duck) throws IOException, SQLException {
+  private void addTables(Postgres postgres) throws IOException, SQLException {
     Rows t =
         new Rows(
             Schema.builder()
@@ -284,8 +281,8 @@ class RandomDialectTest extends SqlPortFixture {
     for (int cell = 0; cell < 10; cell++) {
       u.column(cell % 2).appendValue(number());
     }
-    duck.add("t", Table.empty(t.schema()).with(t));
-    duck.add("u", Table.empty(u.schema()).with(u));
+    postgres.add("t", Table.empty(t.schema()).with(t));
+    postgres.add("u", Table.empty(u.schema()).with(u));
   }
 
   private Long number() {

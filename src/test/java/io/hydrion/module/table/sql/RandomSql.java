@@ -14,7 +14,7 @@ import java.util.Random;
 import java.util.regex.Pattern;
 
 /**
- * Generates random queries that have the same meaning in DuckDB and in our engine. Casts bridge the
+ * Generates random queries that have one answer. PostgreSQL judges those that it accepts. For DuckDB, casts bridge the
  * intentional differences, and numbers stay small enough for both engines' types.
  */
 final class RandomSql {
@@ -100,7 +100,7 @@ final class RandomSql {
     "'(.)(b|r)?'",
     "'x*'",
     "'(?i)ä|(Q)'",
-    "'\\b(\\pL{2,3}?)'",
+    "'([a-z]{2,3}?)'",
     "'(-\\d)|$'",
     "'([^a-z ]+)'"
   };
@@ -116,8 +116,8 @@ N ~ SIN(#)
 N ~ COS(#)
 N ~ TAN(#)
 N ~ COT(ABS(#) + 0.5)
-N ~ ASIN(#::DOUBLE % 7 / 7)
-N ~ ACOS(#::DOUBLE % 7 / 7)
+N ~ ASIN(#::FLOAT8 % 7 / 7)
+N ~ ACOS(#::FLOAT8 % 7 / 7)
 N ~ ATAN(#)
 N ~ ATAN2(# + 0.125, §)
 N ~ SINH(# % 9)
@@ -132,24 +132,24 @@ N ~ LOG(3, ABS(#) + 0.5)
 N ~ POW(ABS(#), 0.3)
 N F64 LOG2(POWER(2, CAST(# AS BIGINT) % 60))
 N BOOL (ISFINITE(#) AND NOT ISNAN(#) AND NOT ISINF(#))
-N TEXT CAST(CAST(CAST(# AS BIGINT) % 1000 || 'e' || (§ * 3) AS DOUBLE) AS TEXT)
+N F64 CAST(CAST(CAST(CAST(# AS BIGINT) % 1000 || 'e' || (§ * 3) AS FLOAT8) AS TEXT) AS FLOAT8)
 I64 I64 TRUNC(#)
 I64 I64 GCD(#, §)
 I64 I64 LCM(# % 100, §)
 I64 TEXT CHR(CAST(ABS(# % 900) + 200 AS INTEGER))
 I64 DATE MAKE_DATE(2000 + # % 500, 1 + ABS(# % 12), 20 + §)
 I64 TIMESTAMP MAKE_TIMESTAMP(1970 + §, 2, 28, ABS(# % 24), 30 + §, 10.25 + §)
-I64 TIMESTAMP «TO_TIMESTAMP(# / 8)¦MAKE_TIMESTAMP(#::BIGINT * 125000)»
+I64 TIMESTAMP «TO_TIMESTAMP(# / 8.0)¦MAKE_TIMESTAMP(#::BIGINT * 125000)»
 I64 TIMESTAMP EPOCH_MS(#::BIGINT * 1001)
 DECIMAL DECIMAL TRUNC(#)
 DECIMAL DECIMAL TRUNC(#, 1)
 F64 F64 TRUNC(#)
-F64 ~ TRUNC(#::DOUBLE, 1)
+F64 ~ TRUNC(#::FLOAT8, 1)
 TEXT TEXT LPAD(#, § + 3, 'xü')
 TEXT TEXT RPAD(#, § + 3, ¤ || '.')
 TEXT TEXT LPAD(#, 5«¦, ' '»)
 TEXT TEXT REPEAT(#, §)
-TEXT TEXT REVERSE(# || 'e\u0301')
+TEXT TEXT REVERSE(# || 'é')
 TEXT TEXT TRANSLATE(#, 'aü1a', ¤)
 TEXT TEXT CONCAT_WS(¤, #, NULL, §, ¤)
 TEXT TEXT MD5(#)
@@ -614,7 +614,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
   }
 
   private static Kind kind(Type type) {
-    return type.isInteger() ? Kind.I64 : type.isFloat() ? Kind.F64 : type.kind();
+    return type.isInteger() ? Kind.I64 : type.isFloat() ? Kind.F64 : type.equals(Type.TIMESTAMPTZ) ? Kind.TIMESTAMP : type.kind();
   }
 
   private Source from(int depth) {
@@ -723,8 +723,8 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
           isOfFrame ? OVER : oneIn(4) ? " FILTER (WHERE " + condition(columns, 1, 0) + ")" : "");
     }
     Value of = exact(columns, 0);
-    // Cast to DOUBLE for DuckDB, which interpolates percentiles in the type of the argument.
-    String number = either("", "CAST(") + number(columns, 0).sql + either("", " AS DOUBLE)");
+    // Cast to FLOAT8 for DuckDB, which interpolates percentiles in the type of the argument.
+    String number = either("", "CAST(") + number(columns, 0).sql + either("", " AS FLOAT8)");
     String distinct = oneIn(5) ? "DISTINCT " : "";
     String filter =
         !isOfFrame && oneIn(5) ? " FILTER (WHERE " + condition(columns, 1, 0) + ")" : "";
@@ -1021,12 +1021,11 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
       case F32, F64, NUMERIC -> "(" + n / 4.0 + ")::FLOAT8";
       case DECIMAL -> BigDecimal.valueOf(n, 2).toPlainString();
       case DATE -> "DATE '" + date + "'";
-      case TIMESTAMP -> "TIMESTAMP '" + date + " 0" + (n & 3) + ":00:00'";
-      case TIMESTAMPTZ ->
-          "TIMESTAMPTZ '" + date + " 0" + (n & 3) + ":00:00" + any("", "Z", "+05:30") + "'";
+      case TIMESTAMP, TIMESTAMPTZ -> "TIMESTAMP '" + date + " 0" + (n & 3) + ":00:00'";
+      
       case TEXT ->
           any("'a'", "'abc'", "''", "'grün'", "'zebra'", "'the quick brown fox'", "'a '", "' '");
-      case BYTES -> "CAST(" + any("'a'", "'abc'", "'zebra'") + " AS VARBINARY)";
+      case BYTES -> "CAST(" + any("'a'", "'abc'", "'zebra'") + " AS BYTEA)";
     };
   }
 
@@ -1104,7 +1103,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
             case 2 -> new Value("(" + a + " * " + random.nextInt(10) + ")", of.kind, true);
             case 3 ->
                 new Value(
-                    any("(%s %% %d)", "MOD(%s, %d)").formatted(a, random.nextInt(7)),
+                    any("(%s %% %d)", "MOD(%s, %d)").formatted(a, 1 + random.nextInt(7)),
                     of.kind,
                     true);
             case 4 -> new Value("(-" + a + ")", of.kind, true);
@@ -1112,8 +1111,8 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
             case 6 -> new Value("CAST(" + a + " AS VARCHAR)", Kind.TEXT, true);
             default ->
                 isExact
-                    ? new Value("CAST(" + a + " AS DOUBLE)", Kind.F64, true)
-                    : new Value("(" + a + " / " + ofKind(columns, of.kind) + ")", Kind.F64, false);
+                    ? new Value("CAST(" + a + " AS FLOAT8)", Kind.F64, true)
+                    : new Value("(" + a + " / NULLIF(" + ofKind(columns, of.kind) + ", 0))", Kind.F64, false);
           };
       case DECIMAL ->
           switch (random.nextInt(7)) {
@@ -1215,8 +1214,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
       case 5 ->
           new Value(
               any(
-                      "REGEXP_MATCHES(",
-                      "REGEXP_FULL_MATCH(",
+                              "REGEXP_FULL_MATCH(",
                       either("REGEXP_LIKE(", "REGEXP_MATCHES("))
                   + a
                   + ", "

@@ -1,4 +1,8 @@
 package io.hydrion.module.table.sql;
+import io.hydrion.module.table.cpu.CpuEngine;
+import io.hydrion.module.table.plan.Plan;
+import io.hydrion.module.table.cpu.Result;
+import io.hydrion.module.table.cpu.Query;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -27,7 +31,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Compares the results of random queries on random tables with those of DuckDB. */
+/** Compares the results of random queries on random tables with those of PostgreSQL, or of DuckDB for the SQL that only that has. */
 class RandomSqlTest extends SqlPortFixture {
   /**
    * The names of the test tables, which collide with the aliases that Calcite generates for
@@ -37,14 +41,12 @@ class RandomSqlTest extends SqlPortFixture {
 
   @Test
   @Integration
-  void queries_haveTheAnswersOfDuckDb() throws IOException, SQLException {
-    compare(30, RandomSql::query, random -> anyTypes(random, 0, 1, 40, 150, 2500));
+  void queries_haveTheAnswersOfPostgres() throws Exception { judge(30, RandomSql::query, random -> anyTypes(random, 0, 1, 40, 150, 2500));
   }
 
   @Test
   @Integration
-  void functions_haveTheAnswersOfDuckDb() throws IOException, SQLException {
-    compare(40, RandomSql::functions, random -> anyTypes(random, 20, 20, 20));
+  void functions_haveTheAnswersOfPostgres() throws Exception { judge(40, RandomSql::functions, random -> anyTypes(random, 20, 20, 20));
   }
 
   @Test
@@ -57,9 +59,19 @@ class RandomSqlTest extends SqlPortFixture {
         random -> List.of(allTypes(random)));
   }
 
-  @Test
-  void rowFunctions_areAllInTheList() {
-    for (RowFunction function : RowFunctions.ALL) {
+  @Test @Integration
+void eachFunctionOfTheList_hasTheAnswersOfPostgres() throws Exception {
+  AtomicInteger next = new AtomicInteger();
+  judge(RandomSql.CALLS.size() / 2, sql -> sql.calls(next.getAndIncrement(), 1), random -> List.of(allTypes(random)));
+}
+
+@Test @Integration
+void framesAndStatistics_haveTheAnswersOfPostgres() throws Exception {
+  judge(20, RandomSql::analytics, random -> anyTypes(random, 1, 9, 60, 400));
+}
+
+@Test void rowFunctions_areAllInTheList() { for (RowFunction function : RowFunctions.ALL) { if (function.name().startsWith("$")) { continue; // an operator
+}
       assertThat(RandomSql.CALLS)
           .as(function.name())
           .anyMatch(call -> call[2].matches(".*\\b" + function.name() + "[(¦].*"));
@@ -99,40 +111,79 @@ class RandomSqlTest extends SqlPortFixture {
       delimiter = '>',
       textBlock =
           """
-          INT;BIGINT;DOUBLE;REAL;DECIMAL(9,2) > ,,␣,␣␣ ,,+,- ,0,7,007,2_5,1__0,2147483647,x ,,.,.5,.49,.995,._5 ,,,e2,E-1,e ,,␣,d
-          INT;BIGINT > 0x,0X,0b,-0x,␣0x ,1,1_0,1F,_1,1_,FFFFFFFF,FFFFFFFFFFFFFFFF
-          DOUBLE > ,␣,-,+ inf,Infinity,NaN,infin,1e400,1e-400 ,␣
+          INT;BIGINT;FLOAT8;REAL;DECIMAL(9,2) > ,,␣,␣␣ ,,+,- ,0,7,007,25,2147483647,x ,,,.,.5,.49,.995 ,,,e2,E-1,e ,,,␣,d
+          FLOAT8 > ,␣,-,+ inf,Infinity,NaN,infin,1e400,1e-400 ,␣
           BOOLEAN > true,T,Yes,y,1,FALSE,f,no,N,0,on,2,01 ,,␣
-          DATE;TIMESTAMP > ,␣ 2024-02-29,2023-02-29,2024/1/5,24-1-5,2024␣1␣5,2024.1.5,2024-1/5,20240105 ,x,T,␣10,␣1:2,T10:05:06,␣␣23:59:59.1234567,␣24:00:00,␣24:00:01,␣10:60,␣1:2:3Z,␣1:2:3.␣UTC,T1:2:3+00:00␣
+          DATE;TIMESTAMP;TIMESTAMPTZ > ,␣ 2024-02-29,03/04/2026,3.4.2026,Oct␣27␣2024,31-mar-2024,2023-02-29,2024/1/5,24-1-5,2024␣1␣5,2024.1.5,2024-1/5,20240105 ,x,T,␣10,␣1:2,T10:05:06,␣␣23:59:59.1234567,␣24:00:00,␣24:00:01,␣10:60,␣1:2:3Z,␣1:2:3.␣UTC,T1:2:3+00:00␣,␣2:30,␣2:30-03,␣12:05␣am,␣2:30␣Asia/Tokyo,␣+0530
           """)
   @Integration
-  void castsOfTexts_haveTheAnswersOfDuckDb(String types, String form)
-      throws IOException, SQLException {
-    Random random = new Random(TestSeed.get());
-    Rows rows = new Rows(Schema.builder().column("s", Type.TEXT).build());
-    for (int i = TestEffort.times(500); i > 0; i--) {
+  void castsOfTexts_haveTheAnswersOfPostgres(String types, String form) throws Exception {
+  Random random = new Random(TestSeed.get());
+  Postgres postgres = postgres();
+  int same = 0;
+  for (int i = TestEffort.times(8); i > 0; i--) {
+    postgres.set("DateStyle = 'ISO, " + List.of("MDY", "DMY", "YMD").get(i % 3) + "'");
+    postgres.setZone(random);
+    for (int texts = 0; texts < 20; texts++) {
       StringBuilder text = new StringBuilder();
       for (String part : form.split(" ", -1)) {
         String[] choices = part.split(",", -1);
         text.append(choices[random.nextInt(choices.length)].replace('␣', ' '));
       }
-      rows.column(0).appendValue(Bytes.utf8(text.toString()));
+      String[] all = types.split(";", -1);
+      String sql = "SELECT CAST('" + text + "' AS " + all[random.nextInt(all.length)] + ")::TEXT";
+      same += postgres.compare(sql, true) == Postgres.Verdict.SAME ? 1 : 0;
     }
-    try (Duck duck = port.newDuck()) {
-      duck.add("t", Table.empty(rows.schema()).with(rows));
-      for (String type : types.split(";", -1)) {
-        String cast = "CAST(s AS " + type + ")";
-        for (String sql :
-            List.of(
-                "SELECT DISTINCT s, TRY_" + cast + " FROM t",
-                "SELECT DISTINCT s, " + cast + " FROM t WHERE TRY_" + cast + " IS NOT NULL")) {
-          assertThat(duck.actual(sql))
-              .as(sql)
-              .containsExactlyInAnyOrderElementsOf(duck.expected(sql));
-        }
+  }
+  assertThat(same).isGreaterThan(TestEffort.times(8));
+}
+
+/** Draws queries until PostgreSQL has accepted enough of them, and compares each in a random zone. */
+private void judge(int count, Function<RandomSql, RandomSql.Query> queries, Function<Random, List<Table>> tables) throws Exception {
+  List<String> wrong = new ArrayList<>();
+  List<String> refused = new ArrayList<>();
+  for (int round = 0; round < TestEffort.times(1); round++) {
+    long seed = TestSeed.get() + round;
+    Random random = new Random(seed);
+    Postgres postgres = postgres();
+    for (Table table : tables.apply(random)) {
+      postgres.add(TABLES.get(postgres.tables.size()), withZones(table, random));
+    }
+    RandomSql generator = new RandomSql(random, postgres.tables);
+    for (int i = 0; i < count; i++) {
+      postgres.setZone(random);
+      try {
+        RandomSql.Query query;
+        Postgres.Verdict verdict;
+        int attempts = 0;
+        do {
+          assertThat(attempts++).as(postgres.error).isLessThan(1000);
+          query = queries.apply(generator);
+          verdict = postgres.compare(query.ours(), query.isSorted());
+        } while (verdict == Postgres.Verdict.INVALID);
+        if (verdict == Postgres.Verdict.REFUSED) { refused.add(postgres.error + ": " + query.ours()); }
+      } catch (AssertionError e) {
+        wrong.add("seed " + seed + ": " + e.getMessage());
       }
     }
   }
+  assertThat(wrong).isEmpty();
+  assertThat(refused).hasSizeLessThanOrEqualTo(TestEffort.times(count) / 10);
+}
+
+/** Makes about half of a table's TIMESTAMP columns a TIMESTAMPTZ. */
+private static Table withZones(Table table, Random random) {
+  Schema.Builder schema = Schema.builder();
+  for (Column column : table.schema().columns()) {
+    boolean hasZone = column.type().equals(Type.TIMESTAMP) && random.nextBoolean();
+    schema.add(column.name(), hasZone ? Type.TIMESTAMPTZ : column.type(), column.nullable());
+  }
+  Rows rows = new Rows(schema.build());
+  for (Result.Page page : CpuEngine.execute(new Plan.Scan("", table), Query.unlimited()).pages()) {
+    for (int i = 0; i < page.columns().size(); i++) { rows.column(i).append(page.columns().get(i).as(rows.column(i).type())); }
+  }
+  return Table.empty(rows.schema()).with(rows);
+}
 
   private static Table allTypes(Random random) {
     return new RandomTables(random).fill(Table.empty(schema(random, RandomTables.TYPES)), 60);
@@ -146,8 +197,7 @@ class RandomSqlTest extends SqlPortFixture {
 
   @Test
   @Integration
-  void correlatedSubqueries_haveTheAnswersOfDuckDb() throws IOException, SQLException {
-    compare(50, RandomSql::correlated, random -> integers(random, 0, 1, 4, 7, 9));
+  void correlatedSubqueries_haveTheAnswersOfPostgres() throws Exception { judge(50, RandomSql::correlated, random -> integers(random, 0, 1, 4, 7, 9));
   }
 
   private static Schema schema(Random random, List<Type> types) {

@@ -1,4 +1,5 @@
 package io.hydrion.module.table.sql;
+import java.time.LocalDateTime;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -43,6 +44,9 @@ final class SqlPort implements AutoCloseable {
 
   private int statements;
 
+/** The setting that was changed last. */
+String setting = "";
+
   SqlPort(Path directory) throws SQLException {
     int port = TestPorts.free();
     server = TestServers.start(KeptServers.config(directory, "postgres-port", "" + port));
@@ -54,14 +58,20 @@ final class SqlPort implements AutoCloseable {
     }
   }
 
-  private Statement statement() throws SQLException {
+  /** Changes a setting of all connections. */
+void set(String assignment) throws SQLException {
+  setting = assignment;
+  for (int i = 0; i < connections.size(); i++) { change("SET " + assignment); }
+}
+
+Statement statement() throws SQLException {
     Statement statement = connections.get(statements++ % connections.size()).createStatement();
     statement.setEscapeProcessing(false);
     return statement;
   }
 
   /** Returns a {@link Duck} that also runs each query through this port, and compares the rows. */
-  Duck newDuck() throws SQLException {
+  Duck newDuck() throws SQLException { set("TIME ZONE 'UTC'");
     return new Duck() {
       @Override
       void add(String name, Table table) throws IOException, SQLException {
@@ -124,7 +134,7 @@ final class SqlPort implements AutoCloseable {
   private static Object value(ResultSet row, int column) throws SQLException {
     return switch (row.getObject(column)) {
       case Timestamp time ->
-          Timestamp.valueOf(row.getObject(column, OffsetDateTime.class).toLocalDateTime());
+          Timestamp.valueOf(row.getMetaData().getColumnTypeName(column).equals("timestamptz") ? row.getObject(column, OffsetDateTime.class).toLocalDateTime() : row.getObject(column, LocalDateTime.class));
       case byte[] bytes -> new String(bytes, StandardCharsets.UTF_8);
       case null, default -> row.getObject(column);
     };

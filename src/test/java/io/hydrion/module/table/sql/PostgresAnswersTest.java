@@ -1,0 +1,40 @@
+package io.hydrion.module.table.sql;
+import org.junit.jupiter.api.Test;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import io.hydrion.testing.Integration;
+import java.util.List;
+import static org.assertj.core.api.Assertions.assertThat;
+import org.assertj.core.api.SoftAssertions;
+
+/** Compares chosen statements with a real PostgreSQL, in each of several time zones. */
+@Integration
+class PostgresAnswersTest extends SqlPortFixture {
+  @Test
+  void statements_haveTheSameAnswersOrAreRefused() throws Exception {
+    Postgres postgres = postgres();
+    List<String> lines = Files.readAllLines(Path.of("src/test/resources/table/postgres-answers.sql"));
+    SoftAssertions softly = new SoftAssertions();
+    for (String zone : Postgres.ZONES) {
+      postgres.set("DateStyle = 'ISO, MDY'");
+      postgres.set("TIME ZONE '" + zone + "'");
+      for (String line : lines.stream().filter(line -> !line.isBlank() && !line.startsWith("--")).toList()) {
+        softly.check(() -> run(postgres, line));
+      }
+      softly.assertAll();
+    }
+  }
+
+  private void run(Postgres postgres, String line) throws SQLException {
+    if (line.startsWith("SET ")) {
+      postgres.set(line.substring("SET ".length()));
+    } else if (line.endsWith("-- refused")) {
+      assertThat(postgres.isRefused(line)).as(line).isTrue();
+    } else if (line.matches("(SELECT|VALUES|WITH|SHOW) .*")) {
+      Postgres.Verdict verdict = postgres.compare(line, line.contains("ORDER BY"));
+      assertThat(verdict).as("%s: %s", line, postgres.error).isEqualTo(Postgres.Verdict.SAME);
+    } else {
+      assertThat(port.change(line)).as(line).isEqualTo(postgres.change(line));
+    }
+  }
+}

@@ -1,0 +1,78 @@
+-- One statement a line. A query must have PostgreSQL's names and values, unless it is marked as refused.
+DROP TABLE IF EXISTS t
+CREATE TABLE t (Id INT, n BIGINT, r REAL, f FLOAT8, p NUMERIC(9,2), s TEXT, day DATE, ts TIMESTAMP, tz TIMESTAMPTZ, b BYTEA)
+INSERT INTO t VALUES (1, 7, 0.1, 2.5, 0.30, 'a_b', '2026-01-01', '2026-03-29 02:30', '2026-10-25 00:30Z', '\x41'), (2, 400, 0.2, -0.5, 1.25, 'a%ß', '2026-01-31', '2026-10-25 02:30:00.5+05', '2026-10-25 01:30Z', 'x')
+INSERT INTO t VALUES (4, 598, NULL, 1e20, -2.50, 'grün', DATE '2018-11-04', TIMESTAMPTZ '2026-03-28 12:00Z', '2026-03-28 12:00', NULL)
+UPDATE t SET tz = tz + INTERVAL '1 day', ts = tz WHERE id = 4
+SELECT * FROM t
+
+-- Numbers
+SELECT n / 300 * 300, count(*) FROM t GROUP BY 1
+SELECT 7 / 2, -7 / 2, -7 % 2, 7.0 / 2, 7 / 2::float8, 7::numeric / 2, 7e0 / 2, NULL::int / 0, floor(7) / 2, round(7, 0) / 2
+SELECT 7 / 2, -7 % 2, 7.0 / 2, 2.5::int, (-2.5)::int, 2.5::float8::int, round(2.5), 1e20::float8::text, ' on '::bool, 'ｚ' < '😁', current_schema
+SELECT sum(id) / count(*), sum(n) / 2, avg(id), round(avg(id), 2)::text, stddev(id), sum(id * 2) / 4, max(n) / 4 FROM t
+SELECT round(avg(id)), avg(id)::int, round(coalesce(avg(id), 0)), round(avg(id) + 1) FROM t WHERE id <> 2
+SELECT sum(x) / count(*) FROM generate_series(1, 10) x
+SELECT floor(p / 0.1), round(p / 0.5), round(f), round(p), round(p, 3)::text, f::text, r::text, r::numeric::text, trunc(p / 3, 2) FROM t
+SELECT r = 0.1, r = '0.1', r > 0.1, r IN (0.1), (r + r * r)::text, (r * 2)::text, (-r)::text, coalesce(r, 0)::text FROM t
+SELECT id FROM t WHERE r = 0.1
+SELECT id FROM t WHERE r IN (0.1, 0.3)
+SELECT 0.12345::decimal, 1::float8::text, 1e15::float8::text, 1e-5::float8::text, 1e3::text, (0.1::float8 + 0.2)::numeric::text
+SELECT CASE WHEN id <> 1 THEN 10 / (id - 1) END FROM t WHERE id = 1 OR 10 / (id - 1) > 0
+SELECT 1 / 0 -- refused
+SELECT f / 0 FROM t -- refused
+SELECT n % (id - 1) FROM t -- refused
+SELECT sqrt(-1) -- refused
+SELECT ln(0) -- refused
+SELECT '1.7'::int -- refused
+
+-- Names
+SELECT count(*), 1 AS Time, 2 AS "Time", 3 Total, count(*), max(ID)::text, 1 + 1, true, NULL, 'a', 'a'::text, 1::bigint, CAST(1 AS double precision) FROM t
+SELECT id, id, t.id, *, CASE WHEN true THEN 1 END, CASE WHEN true THEN 1 ELSE id END, (id), -id, trim(s), trim(LEADING FROM s), ceiling(f), coalesce(id, 0) FROM t
+SELECT * FROM t a JOIN t b ON a.id = b.id, (SELECT count(*), count(*) FROM t) c
+SELECT (SELECT max(id) FROM t), (SELECT 1 AS one), (SELECT 1 + 1 two), (SELECT 1), EXISTS (SELECT 1), DATE '2026-01-01', sum(id) OVER (), count(*) FILTER (WHERE id > 1) OVER () FROM t
+SELECT count FROM (SELECT count(*) FROM t) x ORDER BY count
+SELECT n::text FROM t ORDER BY n
+SELECT max(id), s FROM t GROUP BY s ORDER BY max
+VALUES (1, 'a'), (2, 'b')
+SELECT column2, * FROM (VALUES (1, 'a')) v
+SELECT * FROM (VALUES (1, 'a')) v(x, y) UNION ALL VALUES (2, 'b')
+
+-- Texts
+SELECT s LIKE 'a\_b', s LIKE 'a\%%', s ILIKE 'A\_B', s LIKE 'a\_b' ESCAPE '', s::varchar(2), upper(s), reverse(s), b::text, s ~ '^\w+$' FROM t
+SELECT split_part('abc', '', 1), split_part('a,b,', ',', -2), lpad('a', 3, ''), concat(true, 1.50, NULL), true || 'x', format('%s %% {} %s', 1, NULL), convert_from('\x41'::bytea, 'UTF8')
+SELECT regexp_replace('abc', 'a|ab', 'X'), regexp_replace('abc', 'b*', 'X', 'g'), regexp_like(E'a\nb', 'a.b')
+SELECT '{"$": 1, "0": 2}'::json ->> '$', '[5]'::json ->> '0', '{"0": 2}'::json ->> 0, '[5]'::json ->> 0
+SELECT regexp_matches('abc', 'b') -- refused
+SELECT 'a'::char(3) = 'a  ' -- refused
+SELECT 'a' || chr(0) -- refused
+
+-- Times
+SELECT ts::text, tz::text, tz::date, tz::timestamp, ts::timestamptz, day::timestamptz, tz || '', ts < tz, day < tz, coalesce(ts, tz), greatest(day, tz), CASE WHEN id = 1 THEN day ELSE tz END FROM t
+SELECT tz AT TIME ZONE 'Europe/Rome', ts AT TIME ZONE 'europe/rome', ts AT TIME ZONE 'UTC' AT TIME ZONE 'Asia/Tokyo', tz AT TIME ZONE '+02', tz AT TIME ZONE INTERVAL '+02:00', timezone('UTC', tz), day AT TIME ZONE 'UTC', (tz AT TIME ZONE 'UTC')::date FROM t
+SELECT id FROM t WHERE day BETWEEN '2026-01-01T12:00:00.123Z' AND '2026-01-30T23:00:00Z'
+SELECT id FROM t WHERE tz BETWEEN '2026-10-25 02:00:00' AND '2026-10-26 00:00:00'
+SELECT id FROM t WHERE tz > DATE '2026-10-25' OR tz IN (SELECT ts FROM t) OR ts IN ('2026-03-29 02:30Z', TIMESTAMPTZ '2026-01-01')
+SELECT day + INTERVAL '1 month', tz + INTERVAL '1 day', tz - INTERVAL '24 hours', tz + INTERVAL '1.5 days', tz + (id - 1) * INTERVAL '1 month', day - 1, (day - DATE '2026-01-02') / 7 FROM t
+SELECT date_trunc('day', tz), date_trunc('hour', tz), date_trunc('month', day), date_trunc('week', ts), to_char(tz, 'YYYY-MM-DD HH24:MI') FROM t
+SELECT extract(second FROM ts), extract(millisecond FROM ts), extract(hour FROM tz), extract(year FROM day) / 10, extract(epoch FROM tz) * 1000, extract(epoch FROM day), date_part('dow', tz) / 2, extract(epoch FROM tz - ts) FROM t
+SELECT to_timestamp(floor(extract(epoch FROM tz) / 300) * 300), to_timestamp('2026-03-04 10', 'YYYY-MM-DD HH24'), to_date('2026-03-04', 'YYYY-MM-DD') FROM t
+SELECT '2026-01-01 10:00:00.1234567'::timestamp::text, TIMESTAMP '2026-01-01 10:00+02', TIMESTAMP WITH TIME ZONE '2026-01-01 10:00', '03/04/2026'::date
+SELECT current_date = now()::date, localtimestamp = now()::timestamp, current_timestamp = now()
+SELECT * FROM generate_series(DATE '2026-03-27', DATE '2026-03-31', INTERVAL '1 day') d, generate_series(TIMESTAMPTZ '2026-03-29 00:00', TIMESTAMPTZ '2026-03-29 04:00', INTERVAL '1 hour') h
+SELECT day FROM t UNION ALL SELECT tz FROM t UNION ALL SELECT ts FROM t
+SELECT tz AT TIME ZONE 'CET' FROM t -- refused
+
+-- Settings
+SHOW TimeZone
+SET DateStyle = 'ISO, DMY'
+INSERT INTO t (id, day, ts) VALUES (5, '03/04/2026', '03/04/2026 10:00')
+SELECT day, ts, DATE '03/04/2026', day = '03/04/2026', (id || '/04/2026')::date FROM t
+CREATE VIEW v AS SELECT id, tz::date FROM t WHERE tz > '2026-10-25 01:00Z'
+SET TIME ZONE INTERVAL '+05:30' HOUR TO MINUTE
+SELECT tz::text, v.* FROM t JOIN v USING (id)
+DROP VIEW v
+SELECT current_setting('TimeZone')
+SET TimeZone = 'GMT-09:00'
+SELECT tz::text FROM t
+SELECT set_config('timezone', 'europe/rome', true), set_config('application_name', 'x', false) AS name
