@@ -14,6 +14,7 @@ ROWS = [
      datetime.datetime(1969, 12, 31, tzinfo=datetime.timezone.utc), "", b""),
     (3, *[None] * 9),
 ]
+TYPES = "int4 bool int8 float4 float8 numeric date timestamptz text bytea".split()
 ALL = "SELECT * FROM items ORDER BY n"
 
 
@@ -39,6 +40,14 @@ with psycopg.connect() as db:
         check(db.execute(f"SELECT {placeholder}", [uuid.UUID(int=10)]).fetchone(), (str(uuid.UUID(int=10)),))
         check_and_clear(db)
     with db.cursor().copy("COPY items FROM STDIN") as copy:
+        for row in ROWS:
+            copy.write_row(row)
+    with db.cursor().copy("COPY items TO STDOUT (FORMAT binary)") as copy:
+        copy.set_types(TYPES)
+        check(list(copy.rows()), ROWS)
+    check_and_clear(db)
+    with db.cursor().copy("COPY items FROM STDIN (FORMAT binary)") as copy:
+        copy.set_types(TYPES)
         for row in ROWS:
             copy.write_row(row)
     check_and_clear(db)

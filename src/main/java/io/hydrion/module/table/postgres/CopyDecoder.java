@@ -1,49 +1,40 @@
 package io.hydrion.module.table.postgres;
 
-import static io.hydrion.module.table.postgres.PostgresException.BAD_COPY_FORMAT;
-
-import io.hydrion.module.table.data.PostgresType;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import java.util.List;
-import java.util.regex.MatchResult;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Converts the data of COPY FROM, which may be cut anywhere, into the CSV of TABLE.LOAD: it has a
- * header, NULL is empty, and every other value is quoted.
+ * header, NULL is empty, and every other value is quoted. A subclass reads one format.
  */
-final class CopyDecoder {
-  private static final Pattern ESCAPE =
-      Pattern.compile("\\\\(?:([0-7]{1,3})|x(\\p{XDigit}{1,2})|(.))", Pattern.DOTALL);
-
-  private final CopyFormat format;
-  private final List<ResultColumn> columns;
-  private final RespWriter csv = new RespWriter();
+abstract class CopyDecoder {
+  final List<ResultColumn> columns;
 
   /** The current field, with one character for each byte. */
-  private final StringBuilder field = new StringBuilder();
+  final StringBuilder field = new StringBuilder();
 
-  private int column;
-  private long line = 1;
-  private boolean isInQuotes;
-  private boolean hasQuotes;
-  private boolean isAfterEscape;
-  private boolean isAfterReturn;
-  private boolean hasEnded;
+  /** The number of the current line or row. */
+  long line = 1;
 
-  CopyDecoder(CopyFormat format, List<ResultColumn> columns) {
-    this.format = format;
+  private final RespWriter csv = new RespWriter();
+
+  CopyDecoder(List<ResultColumn> columns) {
     this.columns = columns;
     for (int i = 0; i < columns.size(); i++) {
       write(Bytes.string(Bytes.utf8(columns.get(i).name())), i == columns.size() - 1);
     }
   }
 
+  /** Reads the content of a CopyData message. */
+  abstract void add(byte[] data);
+
+  /** Reads the end of the data, and fails if it is in the middle of a row. */
+  abstract void end();
+
   /** Returns the size of the CSV so far, including the current field. */
-  long length() {
+  final long length() {
     return (long) csv.length() + field.length();
   }
 
@@ -51,126 +42,23 @@ final class CopyDecoder {
    * Returns the memory that it takes to finish: the CSV's buffer doubles and is copied into the
    * command, and a field is copied several times more.
    */
-  long memory() {
+  final long memory() {
     return 3L * csv.length() + 10L * field.length();
   }
 
-  void add(byte[] data) {
-    for (int i = 0; i < data.length && !hasEnded; i++) {
-      char c = (char) (data[i] & 0xff);
-      boolean endsCrLf = isAfterReturn && c == '\n';
-      isAfterReturn = false;
-      if (endsCrLf || (format.isCsv() ? takeQuoted(c) : takeEscaped(c))) {
-        continue;
-      } else if (c == format.delimiter() || c == '\n' || c == '\r') {
-        endField(c != format.delimiter());
-        isAfterReturn = c == '\r';
-      } else {
-        field.append(c);
-      }
-    }
-  }
-
-  /** Takes a character of CSV if it is a quote or is between quotes. */
-  private boolean takeQuoted(char c) {
-    if (isAfterEscape) {
-      isAfterEscape = false;
-      if (c == format.quote() || c == format.escape()) {
-        field.append(c);
-        return true;
-      } else if (format.escape() == format.quote()) {
-        isInQuotes = false;
-      } else {
-        field.append(format.escape());
-      }
-    }
-    if (isInQuotes && c == format.escape()) {
-      isAfterEscape = true;
-    } else if (c == format.quote()) {
-      isInQuotes = !isInQuotes;
-      hasQuotes = true;
-    } else if (isInQuotes) {
-      field.append(c);
-    } else {
-      return false;
-    }
-    return true;
-  }
-
-  /** Takes a character of the text format if it is a backslash or follows one. */
-  private boolean takeEscaped(char c) {
-    if (!isAfterEscape && c != '\\') {
-      return false;
-    }
-    isAfterEscape = !isAfterEscape;
-    field.append(c);
-    return true;
-  }
-
-  private void endField(boolean endsLine) {
-    String text = field.toString();
-    if (endsLine && column == 0 && !hasQuotes && text.equals(CopyFormat.END_MARKER)) {
-      hasEnded = true;
-    } else if (line > 1 || !format.hasHeader()) {
-      if (endsLine != (column == columns.size() - 1)) {
-        throw invalid(
-            endsLine
-                ? "missing data for column \"" + columns.get(column + 1).name() + "\""
-                : "extra data after last expected column");
-      }
-      write(!hasQuotes && text.equals(format.nullText()) ? null : decode(text), endsLine);
-    }
-    field.setLength(0);
-    hasQuotes = false;
-    column = endsLine ? 0 : column + 1;
-    line += endsLine ? 1 : 0;
-  }
-
-  private String decode(String text) {
-    String value =
-        format.isCsv() || text.indexOf('\\') < 0
-            ? text
-            : ESCAPE
-                .matcher(text)
-                .replaceAll(
-                    escape -> Matcher.quoteReplacement(Character.toString(unescape(escape))));
-    ResultColumn target = columns.get(column);
-    if (target.oid() == PostgresType.BYTEA.oid()) {
-      return Bytes.string(BoundValue.parseBytea(Bytes.of(value)));
-    } else if (target.oid() != PostgresType.TEXT.oid() && value.isBlank()) {
-      // TABLE.LOAD would take it for NULL.
-      throw invalid("an empty text is not a valid value for column \"" + target.name() + "\"");
-    }
-    return value;
-  }
-
-  private static int unescape(MatchResult escape) {
-    if (escape.group(1) != null) {
-      return Integer.parseInt(escape.group(1), 8) & 0xff;
-    } else if (escape.group(2) != null) {
-      return Integer.parseInt(escape.group(2), 16);
-    }
-    int control = CopyFormat.CONTROL_LETTERS.indexOf(escape.group(3));
-    return control < 0 ? escape.group(3).charAt(0) : CopyFormat.CONTROLS.charAt(control);
-  }
-
-  private void write(@Nullable String value, boolean endsLine) {
+  final void write(@Nullable String value, boolean endsLine) {
     String end = endsLine ? "\n" : ",";
     csv.raw(Bytes.of(value == null ? end : '"' + value.replace("\"", "\"\"") + '"' + end));
   }
 
-  /** Ends the last line, and writes the CSV as an argument of a command. */
-  void finish(RespWriter command) {
-    if (column > 0 || hasQuotes || !field.isEmpty()) {
-      add(Bytes.of("\n"));
-    }
-    if (!field.isEmpty()) {
-      throw invalid("the data end within quotes, or after a backslash");
-    }
+  /** Ends the data, and writes the CSV as an argument of a command. */
+  final void finish(RespWriter command) {
+    end();
     command.bulk(csv.bytes(), 0, csv.length());
   }
 
-  private PostgresException invalid(String message) {
-    return new PostgresException(BAD_COPY_FORMAT, "line " + line + ": " + message);
+  final PostgresException invalid(String message) {
+    return new PostgresException(
+        PostgresException.BAD_COPY_FORMAT, "line " + line + ": " + message);
   }
 }

@@ -7,16 +7,27 @@ import io.hydrion.module.table.sql.text.SqlLexer;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
+import java.util.Locale;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /**
  * The options of a COPY (https://www.postgresql.org/docs/15/sql-copy.html).
  *
- * @param isCsv false for the text format, which has backslash escapes instead of quotes
  * @param nullText stands for NULL; it has one character for each byte
  */
 record CopyFormat(
-    boolean isCsv, boolean hasHeader, char delimiter, char quote, char escape, String nullText) {
+    Kind kind, boolean hasHeader, char delimiter, char quote, char escape, String nullText) {
+  /** The value of the option FORMAT. TEXT has backslash escapes where CSV has quotes. */
+  enum Kind {
+    TEXT,
+    CSV,
+    BINARY
+  }
+
+  /** The first bytes of the binary format. */
+  static final String SIGNATURE = "PGCOPY\n\377\r\n\0";
+
   /** The line that ends the data. */
   static final String END_MARKER = "\\.";
 
@@ -53,9 +64,17 @@ record CopyFormat(
 
   private static CopyFormat of(Map<String, String> options) {
     option(options, "encoding", "utf8", "utf-?8");
-    boolean isCsv = option(options, "format", "text", "text|csv").equalsIgnoreCase("csv");
+    Kind kind =
+        Kind.valueOf(option(options, "format", "text", "text|csv|binary").toUpperCase(Locale.ROOT));
+    boolean isCsv = kind == Kind.CSV;
     boolean hasHeader =
         option(options, "header", "off", "on|true|1|off|false|0").matches("(?i)on|true|1");
+    if (kind == Kind.BINARY
+        && (hasHeader
+            || Stream.of("delimiter", "quote", "escape", "null").anyMatch(options::containsKey))) {
+      throw new PostgresException(
+          NOT_SUPPORTED, "the binary format has no HEADER, DELIMITER, QUOTE, ESCAPE or NULL");
+    }
     String character = "[\\p{ASCII}&&[^\r\n\\p{Alnum}.]]";
     char delimiter = option(options, "delimiter", isCsv ? "," : "\t", character).charAt(0);
     String quote = option(options, "quote", "\"", character);
@@ -68,7 +87,7 @@ record CopyFormat(
           INVALID_SETTING, "the delimiter, the quote and the text for NULL must differ");
     }
     return new CopyFormat(
-        isCsv, hasHeader, delimiter, quote.charAt(0), escape, Bytes.string(Bytes.utf8(nullText)));
+        kind, hasHeader, delimiter, quote.charAt(0), escape, Bytes.string(Bytes.utf8(nullText)));
   }
 
   private static String option(
@@ -79,6 +98,14 @@ record CopyFormat(
           NOT_SUPPORTED, "COPY does not support the " + name + " \"" + value + "\"");
     }
     return value;
+  }
+
+  boolean isCsv() {
+    return kind == Kind.CSV;
+  }
+
+  boolean isBinary() {
+    return kind == Kind.BINARY;
   }
 
   /** Returns the most bytes that {@link #encode} writes for so many bytes of rows. */
@@ -105,7 +132,7 @@ record CopyFormat(
           rows.position(rows.position() + length);
           if (length != nullBytes.length && isPlain(rows.array(), from, length, isSpecial)) {
             out.put(rows.array(), from, length);
-          } else if (isCsv) {
+          } else if (isCsv()) {
             encodeCsv(Bytes.string(rows.array(), from, length), out);
           } else {
             encodeText(Bytes.string(rows.array(), from, length), out);

@@ -29,6 +29,9 @@ final class CopyStatement {
 
   private static final Pattern LINE = Pattern.compile("^line (\\d+)");
 
+  /** In the binary format, this takes the place of a row's number of fields at the end. */
+  private static final short END_OF_ROWS = -1;
+
   private final PostgresSession session;
   private final MessageChannel channel;
   private final String text;
@@ -84,10 +87,11 @@ final class CopyStatement {
     memory.add(totalBytes - memory.bytes());
   }
 
-  /** Writes a CopyInResponse or CopyOutResponse, which says that all columns are text. */
-  private void respond(char type, List<ResultColumn> columns) {
-    channel.begin(type).int8(0).int16(columns.size());
-    columns.forEach(column -> channel.int16(0));
+  /** Writes a CopyInResponse or CopyOutResponse, which says whether the columns are binary. */
+  private void respond(char type, List<ResultColumn> columns, CopyFormat format) {
+    int code = format.isBinary() ? 1 : 0;
+    channel.begin(type).int8(code).int16(columns.size());
+    columns.forEach(column -> channel.int16(code));
     channel.end();
   }
 
@@ -100,18 +104,56 @@ final class CopyStatement {
     }
     query.checkParameterCount(0);
     CopyFormat format = CopyFormat.parse(in);
-    try (RowStream rows = session.executor.query(query, List.of(), "t")) {
-      respond('H', rows.columns);
+    try (RowStream rows = session.executor.query(query, List.of(), format.isBinary() ? "b" : "t")) {
+      respond('H', rows.columns, format);
       if (format.hasHeader()) {
         send(
             RowStream.encode(
                 List.of(rows.columns.stream().map(column -> Bytes.utf8(column.name())).toList())),
             format);
       }
-      long count = rows.read(Long.MAX_VALUE, page -> send(page, format));
+      long count =
+          format.isBinary()
+              ? sendBinary(rows)
+              : rows.read(Long.MAX_VALUE, page -> send(page, format));
       channel.begin('c').end();
       return count;
     }
+  }
+
+  /**
+   * Sends rows in the binary format, where they differ from DataRow messages only in their type. As
+   * in PostgreSQL, the header shares a message with what follows it; ADBC relies on that.
+   */
+  private long sendBinary(RowStream rows) {
+    long count = rows.read(1, row -> sendAfterHeader(row.position(1 + Integer.BYTES)));
+    if (count == 0) {
+      sendAfterHeader(ByteBuffer.allocate(Short.BYTES).putShort(0, END_OF_ROWS));
+      return 0;
+    }
+    count +=
+        rows.read(
+            Long.MAX_VALUE,
+            page -> {
+              for (int at = 0; at < page.limit(); at += 1 + page.getInt(at + 1)) {
+                page.put(at, (byte) 'd');
+              }
+              channel.write(page);
+            });
+    channel.begin('d').int16(END_OF_ROWS).end();
+    return count;
+  }
+
+  private void sendAfterHeader(ByteBuffer content) {
+    // The signature is followed by flags and by the length of an extension, which are both zero.
+    int headerBytes = CopyFormat.SIGNATURE.length() + 2 * Integer.BYTES;
+    channel.write(
+        ByteBuffer.allocate(1 + Integer.BYTES + headerBytes)
+            .put((byte) 'd')
+            .putInt(Integer.BYTES + headerBytes + content.remaining())
+            .put(Bytes.of(CopyFormat.SIGNATURE))
+            .rewind());
+    channel.write(content);
   }
 
   private void send(ByteBuffer rows, CopyFormat format) {
@@ -128,9 +170,14 @@ final class CopyStatement {
   }
 
   private @Nullable Object copyIn(String key, List<ResultColumn> columns, CopyFormat format) {
-    respond('G', columns);
+    respond('G', columns, format);
     channel.flush();
-    RespWriter command = receive(key, new CopyDecoder(format, columns));
+    RespWriter command =
+        receive(
+            key,
+            format.isBinary()
+                ? new BinaryCopyDecoder(columns)
+                : new TextCopyDecoder(format, columns));
     reserve(command.bytes().length);
     try {
       return session.executor.call(command, true);

@@ -72,6 +72,7 @@ class PostgresFuzzTest {
                 + " a; END; DISCARD ALL\0",
             "QDECLARE c BINARY CURSOR WITH HOLD FOR SELECT * FROM t; FETCH 1 c; CLOSE c\0",
             "QCOPY t FROM STDIN CSV ESCAPE '\\'\0\377d1,\"a\\\"\",\\x00\r\n\377c",
+            "QCOPY t TO STDOUT BINARY; COPY t (s) FROM STDIN BINARY\0\377dPGCOPY\n",
             "QCOPY t (y, s) FROM STDIN\0\377d\\\\001\t\\x41\\n\n\\.\n\377f\0",
             "Pq\0INSERT INTO t (m) VALUES"
                 + " ($1)\0\0\1\0\0\6\244\377Bp\0q\0\0\1\0\1\0\1\0\0\0\12\0\1\0\0\0\0\0\2\0\7\0\0\377Ep\0\0\0\0\0\377CSq\0\377S",

@@ -14,6 +14,7 @@ import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
+import java.util.HexFormat;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -28,6 +29,11 @@ class PostgresProtocolTest extends PostgresFixture {
   /** About 30 MB of rows, which is more than the buffers of a socket hold. */
   static final String LARGE =
       "SELECT n, '" + "x".repeat(1000) + "' AS s FROM generate_series(1, 30000) g(n)";
+
+  /** The first bytes of COPY's binary format, in hexadecimal. */
+  private static final String SIGNATURE = "5047434f50590aff0d0a00";
+
+  private static final String HEADER = SIGNATURE + "00000000 00000000";
 
   private PostgresSocket client;
 
@@ -184,6 +190,75 @@ class PostgresProtocolTest extends PostgresFixture {
     assertThat(copy("03/04/2026\n")).isEqualTo("<COPY 1> ZI");
     assertThat(copy("2026-05-06\n")).isEqualTo("<COPY 1> ZI");
     check("COPY t TO STDOUT", "H <2026-03-04\n> <2026-05-06\n> c <COPY 2> ZI");
+  }
+
+  @Test
+  void binaryCopy_takesDataThatAreCutAnywhere() throws IOException {
+    // The header has an extension of one byte, and the last number is a smallint.
+    byte[] data =
+        hex(
+            SIGNATURE
+                + "00000000 00000001 ff"
+                + "0002 00000004 00000007 00000003 222c0a"
+                + "0002 ffffffff 00000000"
+                + "0002 00000002 fffe ffffffff"
+                + "ffff");
+    check(
+        "CREATE OR REPLACE TABLE t (n int, s text); COPY t FROM STDIN (FORMAT binary)",
+        "<CREATE TABLE> G");
+    for (byte b : data) {
+      client.send('d', new byte[] {b});
+    }
+    assertThat(client.send('c').answers()).isEqualTo("<COPY 3> ZI");
+    check("TABLE t", "T [7, \",\n] [null, ] [-2, null] <SELECT 3> ZI");
+  }
+
+  @Test
+  void binaryCopy_thatFails_addsNoRow() throws IOException {
+    check("CREATE OR REPLACE TABLE t (n int)", "<CREATE TABLE> ZI");
+    String good = HEADER + "0001 00000004 00000007";
+    for (String data :
+        List.of(
+            "",
+            "00" + HEADER,
+            SIGNATURE + "00010000 00000000",
+            SIGNATURE + "00000000 ffffffff",
+            good + "00",
+            good + "0002",
+            good + "0001",
+            good + "0001 fffffffe",
+            good + "0001 7fffffff 00",
+            good + "0001 00000003 000007",
+            good + "ffff 00")) {
+      check("COPY t FROM STDIN BINARY", "G");
+      assertThat(client.send('d', hex(data)).send('c').answers()).as(data).matches("E22P0. ZI");
+    }
+    check("TABLE t", "T <SELECT 0> ZI");
+    check("COPY t FROM STDIN (FORMAT binary, HEADER)", "E0A000 ZI");
+  }
+
+  /** These are the messages that PostgreSQL sends. */
+  @Test
+  void binaryCopy_sendsTheHeaderWithTheFirstRow() throws IOException {
+    String query = "COPY (SELECT 7::int, s FROM t WHERE %s) TO STDOUT (FORMAT binary)";
+    client.send('Q', query.formatted("s IS NULL OR s = 'a'"));
+    expectMessage('H', "01 0002 0001 0001");
+    expectMessage('d', HEADER + "0002 00000004 00000007 00000001 61");
+    expectMessage('d', "0002 00000004 00000007 ffffffff");
+    expectMessage('d', "ffff");
+    assertThat(client.answers()).isEqualTo("c <COPY 2> ZI");
+    assertThat(client.send('Q', query.formatted("false")).next()).isEqualTo("H");
+    expectMessage('d', HEADER + "ffff");
+    assertThat(client.answers()).isEqualTo("c <COPY 0> ZI");
+  }
+
+  private void expectMessage(char type, String content) throws IOException {
+    byte[] expected = PostgresSocket.message(type, hex(content));
+    assertThat(client.in.readNBytes(expected.length)).isEqualTo(expected);
+  }
+
+  private static byte[] hex(String digits) {
+    return HexFormat.of().parseHex(digits.replace(" ", ""));
   }
 
   private String copy(String data) throws IOException {

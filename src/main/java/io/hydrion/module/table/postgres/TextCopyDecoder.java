@@ -1,0 +1,137 @@
+package io.hydrion.module.table.postgres;
+
+import io.hydrion.module.table.data.PostgresType;
+import io.hydrion.util.Bytes;
+import java.util.List;
+import java.util.regex.MatchResult;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** Reads the text and CSV formats of COPY FROM. */
+final class TextCopyDecoder extends CopyDecoder {
+  private static final Pattern ESCAPE =
+      Pattern.compile("\\\\(?:([0-7]{1,3})|x(\\p{XDigit}{1,2})|(.))", Pattern.DOTALL);
+
+  private final CopyFormat format;
+  private int column;
+  private boolean isInQuotes;
+  private boolean hasQuotes;
+  private boolean isAfterEscape;
+  private boolean isAfterReturn;
+  private boolean hasEnded;
+
+  TextCopyDecoder(CopyFormat format, List<ResultColumn> columns) {
+    super(columns);
+    this.format = format;
+  }
+
+  @Override
+  void add(byte[] data) {
+    for (int i = 0; i < data.length && !hasEnded; i++) {
+      char c = (char) (data[i] & 0xff);
+      boolean endsCrLf = isAfterReturn && c == '\n';
+      isAfterReturn = false;
+      if (endsCrLf || (format.isCsv() ? takeQuoted(c) : takeEscaped(c))) {
+        continue;
+      } else if (c == format.delimiter() || c == '\n' || c == '\r') {
+        endField(c != format.delimiter());
+        isAfterReturn = c == '\r';
+      } else {
+        field.append(c);
+      }
+    }
+  }
+
+  /** Takes a character of CSV if it is a quote or is between quotes. */
+  private boolean takeQuoted(char c) {
+    if (isAfterEscape) {
+      isAfterEscape = false;
+      if (c == format.quote() || c == format.escape()) {
+        field.append(c);
+        return true;
+      } else if (format.escape() == format.quote()) {
+        isInQuotes = false;
+      } else {
+        field.append(format.escape());
+      }
+    }
+    if (isInQuotes && c == format.escape()) {
+      isAfterEscape = true;
+    } else if (c == format.quote()) {
+      isInQuotes = !isInQuotes;
+      hasQuotes = true;
+    } else if (isInQuotes) {
+      field.append(c);
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  /** Takes a character of the text format if it is a backslash or follows one. */
+  private boolean takeEscaped(char c) {
+    if (!isAfterEscape && c != '\\') {
+      return false;
+    }
+    isAfterEscape = !isAfterEscape;
+    field.append(c);
+    return true;
+  }
+
+  private void endField(boolean endsLine) {
+    String text = field.toString();
+    if (endsLine && column == 0 && !hasQuotes && text.equals(CopyFormat.END_MARKER)) {
+      hasEnded = true;
+    } else if (line > 1 || !format.hasHeader()) {
+      if (endsLine != (column == columns.size() - 1)) {
+        throw invalid(
+            endsLine
+                ? "missing data for column \"" + columns.get(column + 1).name() + "\""
+                : "extra data after last expected column");
+      }
+      write(!hasQuotes && text.equals(format.nullText()) ? null : decode(text), endsLine);
+    }
+    field.setLength(0);
+    hasQuotes = false;
+    column = endsLine ? 0 : column + 1;
+    line += endsLine ? 1 : 0;
+  }
+
+  private String decode(String text) {
+    String value =
+        format.isCsv() || text.indexOf('\\') < 0
+            ? text
+            : ESCAPE
+                .matcher(text)
+                .replaceAll(
+                    escape -> Matcher.quoteReplacement(Character.toString(unescape(escape))));
+    ResultColumn target = columns.get(column);
+    if (target.oid() == PostgresType.BYTEA.oid()) {
+      return Bytes.string(BoundValue.parseBytea(Bytes.of(value)));
+    } else if (target.oid() != PostgresType.TEXT.oid() && value.isBlank()) {
+      // TABLE.LOAD would take it for NULL.
+      throw invalid("an empty text is not a valid value for column \"" + target.name() + "\"");
+    }
+    return value;
+  }
+
+  private static int unescape(MatchResult escape) {
+    if (escape.group(1) != null) {
+      return Integer.parseInt(escape.group(1), 8) & 0xff;
+    } else if (escape.group(2) != null) {
+      return Integer.parseInt(escape.group(2), 16);
+    }
+    int control = CopyFormat.CONTROL_LETTERS.indexOf(escape.group(3));
+    return control < 0 ? escape.group(3).charAt(0) : CopyFormat.CONTROLS.charAt(control);
+  }
+
+  @Override
+  void end() {
+    if (column > 0 || hasQuotes || !field.isEmpty()) {
+      add(Bytes.of("\n"));
+    }
+    if (!field.isEmpty()) {
+      throw invalid("the data end within quotes, or after a backslash");
+    }
+  }
+}
