@@ -239,4 +239,5 @@ def main():
         fail("a server has exceeded its container, or has stopped for a full collection")
 
 
-main()
+if __name__ == "__main__":
+    main()

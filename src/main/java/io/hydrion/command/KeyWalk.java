@@ -140,17 +140,60 @@ public final class KeyWalk {
     }
     while (reader.work < work && reader.beforeStep() && at.goesOn()) {
       int slot = at.slot;
-      try {
-        keyspace.underLock(slot, at::step);
-      } catch (TierException e) {
-        throw new CommandError(String.valueOf(e.getMessage()));
-      }
+      underLock(slot, at::step);
       // The shard lock is unfair, so pause to let waiters in.
       if (keyspace.shardOfSlot(slot).isContended()) {
         LockSupport.parkNanos(HANDOVER_NANOS);
       }
     }
     return at.slot > at.last ? 0 : (at.bucket << BUCKET_SHIFT) | (mark << SLOT_BITS) | at.slot;
+  }
+
+  /** Whether the walk would visit a key with this name, if it exists. */
+  public boolean includes(byte[] key) {
+    return includes(key, 0, key.length);
+  }
+
+  private boolean includes(byte[] key, int offset, int length) {
+    return pattern.matches(ByteBuffer.wrap(key), offset, length)
+        && permission.allows(key, offset, length);
+  }
+
+  /**
+   * Visits a single key, if the walk would. The caller must hold no lock.
+   *
+   * @throws CommandError if this node does not serve the key's slot
+   */
+  public void lookUp(byte[] key, Reader reader) {
+    Entry entry = new Entry().key(key, 0, key.length, keyspace.seed());
+    underLock(
+        entry.slot(),
+        () -> {
+          if (!serves(entry.slot())) {
+            throw new CommandError(MOVING);
+          }
+          Partition partition = keyspace.shardOfSlot(entry.slot()).partition(database);
+          Entry found = partition == null ? null : partition.peek(entry);
+          if (found != null) {
+            reader.now = clock.millis();
+            visit(Objects.requireNonNull(partition), found, reader);
+          }
+        });
+  }
+
+  private void underLock(int slot, Runnable task) {
+    try {
+      keyspace.underLock(slot, task);
+    } catch (TierException e) {
+      throw new CommandError(String.valueOf(e.getMessage()));
+    }
+  }
+
+  private void visit(Partition partition, Entry key, Reader reader) {
+    reader.work += 1 + key.keyLength() / BYTES_PER_UNIT;
+    if (key.expireAt() > reader.now && includes(key.keyBytes(), key.keyOffset(), key.keyLength())) {
+      reader.visit(partition, key);
+    }
   }
 
   /**
@@ -182,7 +225,8 @@ public final class KeyWalk {
       int shard = keyspace.shardIndexOfSlot(slot);
       Partition partition = keyspace.shard(shard).partition(database);
       Entry entry = new Entry();
-      PartitionScanner.Visitor visitor = key -> visit(Objects.requireNonNull(partition), key);
+      PartitionScanner.Visitor visitor =
+          key -> visit(Objects.requireNonNull(partition), key, reader);
       reader.now = clock.millis();
       long until = reader.work + STEP;
       ColdKeys cold = partition != null ? partition.cold() : null;
@@ -202,15 +246,6 @@ public final class KeyWalk {
           reader.work += bucketWork;
         }
         slot += bucket == 0 ? 1 : 0;
-      }
-    }
-
-    private void visit(Partition partition, Entry key) {
-      reader.work += 1 + key.keyLength() / BYTES_PER_UNIT;
-      if (key.expireAt() > reader.now
-          && pattern.matches(ByteBuffer.wrap(key.keyBytes()), key.keyOffset(), key.keyLength())
-          && permission.allows(key.keyBytes(), key.keyOffset(), key.keyLength())) {
-        reader.visit(partition, key);
       }
     }
   }

@@ -20,6 +20,9 @@ public final class PartitionScanner {
 
   private static final int KEYS_PER_DISK_BUCKET = 8;
 
+  /** A scan prefetches the records of a slot that has at most this many. */
+  private static final int PREFETCHED_MAX = 1024;
+
   /**
    * The delay before a hash that could not be swept is tried again. Without it, such hashes would
    * use up every expiry cycle.
@@ -95,11 +98,21 @@ public final class PartitionScanner {
           }
         };
     LongConsumer visiting = element -> once.visit(partition.load(entry, slot, element));
+    if (cursor == 0 && keys.size(slot & slotMask) <= PREFETCHED_MAX) {
+      // The records are scattered. Reading them all first lets their cache misses overlap.
+      keys.forEach(slot & slotMask, element -> prefetch(element, entry));
+    }
     long next = cursor;
     do {
       next = scanBucket(slot, next, visiting, once);
     } while (next != 0 && wantsMore.getAsBoolean());
     return next;
+  }
+
+  private void prefetch(long element, Entry entry) {
+    int address = KeyIndex.address(element);
+    // Storing the byte keeps the JIT compiler from eliminating the read.
+    entry.position = Blocks.get(arena.chunk(address), arena.offset(address));
   }
 
   /**

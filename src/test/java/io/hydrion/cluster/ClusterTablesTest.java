@@ -93,6 +93,12 @@ class ClusterTablesTest extends TwoNodes {
         .isEqualTo("OK");
     for (Hydrion node : List.of(first, second)) {
       assertThat(sql(node, "0", "SELECT COUNT(DISTINCT n) FROM h")).endsWith("[[9000]]]");
+      assertThat(
+              sql(
+                  node,
+                  "0",
+                  "SELECT sum(n) FROM h WHERE __key IN ('h:1', 'h:2', 'h:3', 'h:4', 'h:*', 'a')"))
+          .endsWith("[[10]]]");
       assertThat(sql(node, "1", "a", "TABLE b")).endsWith("[[h:7]]]");
       assertThat(sql(node, "0", "SELECT COUNT(*) FROM events('e*')")).endsWith("[[2]]]");
       assertThat(sql(node, "0", "SELECT COUNT(*) FROM events('e{a}')")).endsWith("[[1]]]");

@@ -42,6 +42,11 @@ public final class Rows {
     return columns.get(i);
   }
 
+  /** Returns views of all columns, without copying. */
+  public Vector[] vectors() {
+    return columns.stream().map(ColumnBuilder::view).toArray(Vector[]::new);
+  }
+
   /** Adds a row of values in the form that {@link Vector#get} returns. */
   public Rows add(@Nullable Object... values) {
     if (values.length != columns.size()) {

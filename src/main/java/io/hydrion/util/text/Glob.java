@@ -2,7 +2,9 @@ package io.hydrion.util.text;
 
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Glob patterns as in KEYS and PSUBSCRIBE: {@code *}, {@code ?}, {@code [a-z]}, {@code [^a]}, and a
@@ -179,6 +181,34 @@ public final class Glob {
       }
     }
     return endsWithStar && (hasOnlyStars || matches(pattern, prefix));
+  }
+
+  /** Returns a pattern that matches only the given text. */
+  public static byte[] escape(byte[] text) {
+    ByteArrayOutputStream pattern = new ByteArrayOutputStream();
+    for (byte c : text) {
+      if (isWildcard(c) || c == '\\') {
+        pattern.write('\\');
+      }
+      pattern.write(c);
+    }
+    return pattern.toByteArray();
+  }
+
+  /** Returns the only text that a pattern matches, or null if the pattern has wildcards. */
+  public static byte @Nullable [] unescape(byte[] pattern) {
+    ByteArrayOutputStream text = new ByteArrayOutputStream();
+    for (int p = 0; p < pattern.length; p++) {
+      if (isWildcard(pattern[p])) {
+        return null;
+      }
+      text.write(pattern[pattern[p] == '\\' && p + 1 < pattern.length ? ++p : p]);
+    }
+    return text.toByteArray();
+  }
+
+  private static boolean isWildcard(byte c) {
+    return c == '*' || c == '?' || c == '[';
   }
 
   /** Whether a string contains wildcards. */

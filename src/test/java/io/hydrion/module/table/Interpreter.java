@@ -84,6 +84,7 @@ public final class Interpreter {
   public List<List<Object>> run(Plan plan) {
     List<List<Object>> rows =
         switch (plan) {
+          case Plan.ForeignScan scan -> throw new IllegalArgumentException(scan.name());
           case Scan scan -> filter(tables.get(scan.table()), scan.filter());
           case Filter filter -> filter(run(filter.input()), filter.condition());
           case Project project ->

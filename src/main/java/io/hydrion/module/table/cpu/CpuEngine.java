@@ -6,6 +6,7 @@ import io.hydrion.module.table.expression.Batch;
 import io.hydrion.module.table.expression.Evaluator;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.expression.Rewriter;
 import io.hydrion.module.table.plan.Estimates;
 import io.hydrion.module.table.plan.Field;
 import io.hydrion.module.table.plan.Optimizer;
@@ -129,6 +130,9 @@ public final class CpuEngine {
         MorselScheduler.run(
             query, source, worker -> filter(scan.filter(), to.create(worker)), demand);
       }
+      case Plan.ForeignScan scan ->
+          MorselScheduler.run(query, new ForeignSource(scan, demand), to, demand);
+      case Filter filter when Rewriter.isNeverTrue(filter.condition()) -> {}
       case Filter filter ->
           run(filter.input(), worker -> filter(filter.condition(), to.create(worker)), demand);
       case Project project ->
@@ -144,6 +148,7 @@ public final class CpuEngine {
       case Union union -> union.inputs().forEach(input -> run(input, to, demand));
       case Window window -> window(window, to, demand);
       case Sort sort -> sort(sort, 0, Long.MAX_VALUE, to, demand);
+      case Limit limit when limit.count() == 0 -> {}
       case Limit limit when limit.input() instanceof Sort sort ->
           sort(sort, limit.offset(), limit.count(), to, demand);
       case Limit limit -> limit(limit, to, demand);

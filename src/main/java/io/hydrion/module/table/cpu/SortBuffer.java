@@ -16,8 +16,11 @@ import java.util.List;
  * needed, the rest are discarded periodically.
  */
 final class SortBuffer implements Stage {
-  /** The minimum number of rows buffered beyond those needed. */
+  /** Rows are discarded once there are this many beyond those needed. */
   private static final int SLACK = 32 * Scratch.ROWS;
+
+  /** Wide rows are discarded earlier, once the buffer takes this many bytes. */
+  private static final int SLACK_BYTES = 2 << 20;
 
   private final List<Field> fields;
   private final List<SortKey> by;
@@ -54,7 +57,8 @@ final class SortBuffer implements Stage {
             return column < columns ? batch.column(column) : keys[column - columns].evaluate(batch);
           }
         });
-    if (rows.size() - SLACK >= wanted && rows.size() / 2 >= wanted) {
+    if (rows.size() / 2 >= wanted
+        && (rows.size() - SLACK >= wanted || rows.memoryBytes() > SLACK_BYTES)) {
       prune();
     }
   }

@@ -107,6 +107,12 @@ public final class Rewriter {
     return e instanceof And and ? and.terms() : List.of(e);
   }
 
+  /** Whether a folded condition has a term that is the constant FALSE or NULL. */
+  public static boolean isNeverTrue(Expression condition) {
+    return terms(condition).stream()
+        .anyMatch(term -> term instanceof Literal && !term.equals(Expressions.TRUE));
+  }
+
   /**
    * Folds constants, and rewrites comparisons so that a column is compared with a constant of its
    * own type, which lets indexes and row group bounds apply. An expression that fails is left

@@ -5,9 +5,6 @@ import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Utf8;
 import io.hydrion.util.Bytes;
-import java.math.BigDecimal;
-import java.math.MathContext;
-import java.math.RoundingMode;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -30,9 +27,6 @@ final class ColumnProfile {
 
   private static final Set<String> NOT_FINITE =
       Set.of("nan", "inf", "+inf", "-inf", "infinity", "-infinity");
-
-  /** The number of significant decimal digits that a double always preserves. */
-  private static final int DOUBLE_DIGITS = 15;
 
   private static final int LENGTH_MAX = 100;
 
@@ -121,9 +115,7 @@ final class ColumnProfile {
     int exponent = point < end && text[point] == '.' ? skipDigits(text, point + 1, end) : point;
     int whole = point - first;
     int fraction = Math.max(0, exponent - point - 1);
-    // Treat values with leading zeros (postal codes) or a leading plus (phone numbers) as text.
-    boolean isCode = (whole > 1 && text[first] == '0') || (point == end && text[start] == '+');
-    if (isCode || whole + fraction == 0 || !isExponent(text, exponent, end)) {
+    if (ExactValues.isCode(value) || whole + fraction == 0 || !isExponent(text, exponent, end)) {
       isInteger = isDecimal = false;
       isDouble = isDouble && isNotFinite(value);
       return;
@@ -132,23 +124,8 @@ final class ColumnProfile {
     wholeDigits = Math.max(wholeDigits, whole == 1 && text[first] == '0' ? 0 : whole);
     scale = Math.max(scale, fraction);
     isDecimal = isDecimal && exponent == end && wholeDigits + scale <= Type.MAX_PRECISION;
-    boolean isShort = exponent == end && whole + fraction <= DOUBLE_DIGITS;
-    isDouble = isDouble && (isShort || (point < end && isKeptByDouble(value.text())));
-  }
-
-  /**
-   * Returns whether a decimal number survives a round trip through a double, when printed with the
-   * same number of digits.
-   */
-  private static boolean isKeptByDouble(String text) {
-    double parsed = Double.parseDouble(text);
-    if (Double.isInfinite(parsed)) {
-      return false;
-    }
-    BigDecimal number = new BigDecimal(text).stripTrailingZeros();
-    MathContext digits = new MathContext(number.precision(), RoundingMode.HALF_EVEN);
-    return BigDecimal.valueOf(parsed).compareTo(number) == 0
-        || new BigDecimal(parsed).round(digits).compareTo(number) == 0;
+    boolean isShort = exponent == end && whole + fraction <= ExactValues.DOUBLE_DIGITS;
+    isDouble = isDouble && (isShort || (point < end && ExactValues.isKeptByDouble(value.text())));
   }
 
   /**
@@ -166,11 +143,11 @@ final class ColumnProfile {
         && skipDigits(text, first, end) == end;
   }
 
-  private static boolean isNotFinite(CsvScanner.Value value) {
+  static boolean isNotFinite(CsvScanner.Value value) {
     return NOT_FINITE.contains(Bytes.lower(value.text()));
   }
 
-  private static int skipDigits(byte[] text, int start, int end) {
+  static int skipDigits(byte[] text, int start, int end) {
     int at = start;
     while (at < end && isDigit(text[at])) {
       at++;

@@ -17,11 +17,14 @@ import io.hydrion.module.table.data.Utf8;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
+import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
-import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,18 +43,31 @@ public final class FieldRows {
 
   private static final int SHOWN_MAX = 64;
 
+  /** What happens to a value that its column can hold only approximately. */
+  public enum Conversion {
+    /** The value is converted as in an INSERT. */
+    ROUNDING,
+    /** The value is an error. So is a code that looks like a number, such as {@code 01067}. */
+    EXACT
+  }
+
   private final Map<ByteKey, Integer> positions = new HashMap<>();
   private final int keyPosition;
+  private final Conversion conversion;
   private final Rows rows;
-  private final Consumer<Rows> to;
+
+  /** The values of the current record, by column. */
+  private final byte[] @Nullable [] values;
+
   private long bytes;
 
   /**
    * Creates a converter that stores each field in the column with exactly the same name, and
    * ignores other fields.
    */
-  public FieldRows(Schema schema, String keyColumn, Budget memory, Consumer<Rows> to) {
-    this.to = to;
+  public FieldRows(Schema schema, String keyColumn, Conversion conversion, Budget memory) {
+    this.conversion = conversion;
+    values = new byte[schema.columns().size()][];
     rows = new Rows(schema, memory);
     for (Column column : schema.columns()) {
       positions.put(new ByteKey(Bytes.utf8(column.name())), positions.size());
@@ -71,7 +87,7 @@ public final class FieldRows {
 
   /** Adds a record. After a failure, no more can be added. */
   public void add(List<byte[]> record) {
-    byte[] @Nullable [] values = new byte[rows.schema().columns().size()][];
+    Arrays.fill(values, null);
     if (keyPosition >= 0) {
       values[keyPosition] = record.getFirst();
     }
@@ -94,14 +110,22 @@ public final class FieldRows {
             shown(record.getFirst()), column.name(), String.valueOf(e.getMessage()));
       }
     }
-    if (rows.size() == RowGroup.ROWS || bytes > BATCH_BYTES) {
-      flush();
-    }
+  }
+
+  /** Returns the number of buffered rows. */
+  public int size() {
+    return rows.size();
+  }
+
+  /** Whether the rows must be flushed before another is added. */
+  public boolean isFull() {
+    return rows.size() == RowGroup.ROWS || bytes > BATCH_BYTES;
   }
 
   private void append(byte @Nullable [] text, Column column, ColumnBuilder target) {
     Type type = column.type();
     boolean isString = type.storage() == Type.Storage.BYTES;
+    bytes += Long.BYTES;
     CsvScanner.Value value = text == null ? null : isString ? value(text) : value(text).strip();
     if (value == null || (!isString && value.length() == 0)) {
       if (!column.nullable()) {
@@ -119,19 +143,26 @@ public final class FieldRows {
     } else {
       ValueText.append(target, value.bytes(), value.start(), value.length());
     }
+    if (conversion == Conversion.EXACT && !ExactValues.isKept(value, type)) {
+      throw SqlState.INVALID_TEXT_REPRESENTATION.error(
+          "'%s' would be altered as %s", value.shown(), type);
+    }
   }
 
   private static CsvScanner.Value value(byte[] text) {
     return new CsvScanner.Value(text, 0, text.length, false);
   }
 
-  /** Passes any buffered rows to the consumer, even if they do not fill a row group. */
-  public void flush() {
-    if (rows.size() > 0) {
-      to.accept(rows);
-      rows.clear();
-      bytes = 0;
-    }
+  /**
+   * Passes on the buffered rows, if there are any, and removes them.
+   *
+   * @return false if the receiver has returned false
+   */
+  public boolean flush(Predicate<Rows> to) {
+    boolean wantsMore = rows.size() == 0 || to.test(rows);
+    rows.clear();
+    bytes = 0;
+    return wantsMore;
   }
 
   /** Infers a table's columns and their types from the fields of the records added. */
@@ -140,6 +171,9 @@ public final class FieldRows {
 
     /** Where each column's name comes from, for the error about a clash. */
     private final Map<String, String> origins = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+
+    /** The fields that a TIMESTAMP would round. */
+    private final Set<String> withNanoseconds = new HashSet<>();
 
     private final boolean isNested;
 
@@ -165,9 +199,11 @@ public final class FieldRows {
               "a field of key '%s' is not a valid column name: %s",
               shown(record.getFirst()), ADVICE);
         }
-        profiles
-            .computeIfAbsent(name, any -> addColumn(name, record.getFirst()))
-            .add(value(record.get(i + 1)));
+        CsvScanner.Value value = value(record.get(i + 1));
+        profiles.computeIfAbsent(name, any -> addColumn(name, record.getFirst())).add(value);
+        if (ExactValues.hasNanoseconds(value)) {
+          withNanoseconds.add(name);
+        }
       }
     }
 
@@ -185,7 +221,11 @@ public final class FieldRows {
     /** Adds the columns, in the order of their names, and builds the schema. */
     public Schema complete(Schema.Builder schema) {
       profiles.forEach(
-          (name, profile) -> schema.nullable(name, isObject(name) ? Type.TEXT : profile.type()));
+          (name, profile) -> {
+            Type type = profile.type();
+            boolean isRounded = withNanoseconds.contains(name) && !type.equals(Type.BYTES);
+            schema.nullable(name, isObject(name) || isRounded ? Type.TEXT : type);
+          });
       return schema.build();
     }
 

@@ -95,6 +95,8 @@ final class ColumnPruner {
         Arrays.setAll(places, i -> i);
         yield new Pruned(scan, places);
       }
+      case Plan.ForeignScan scan ->
+          new Pruned(scan, IntStream.range(0, scan.fields().size()).toArray());
       case Filter filter -> {
         BitSet below = wanted(List.of(filter.condition()));
         below.or(wanted);

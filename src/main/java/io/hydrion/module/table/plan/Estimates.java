@@ -47,6 +47,12 @@ public final class Estimates {
   private static final int RUN_ROWS = 128;
   private static final int SAMPLE_BYTES_MAX = 16 << 20;
 
+  /**
+   * The assumed size of a foreign scan. It is large, because live data is joined as a foreign scan
+   * only if it is too much to be copied into a table.
+   */
+  private static final double FOREIGN_ROWS = 1e6;
+
   private final IdentityHashMap<Plan, Double> rows = new IdentityHashMap<>();
   private final IdentityHashMap<Scan, Map<Integer, Double>> domains = new IdentityHashMap<>();
 
@@ -62,6 +68,7 @@ public final class Estimates {
   private double estimate(Plan plan) {
     return switch (plan) {
       case Scan scan -> scan.table().snapshot().rows() * selectivity(scan);
+      case Plan.ForeignScan scan -> FOREIGN_ROWS;
       case Filter filter -> rows(filter.input()) * selectivity(filter.condition());
       case Project project -> rows(project.input());
       case Join join ->
@@ -132,6 +139,7 @@ public final class Estimates {
         }
         yield domain(join.left(), left) * domain(join.right(), right);
       }
+      case Plan.ForeignScan scan -> FOREIGN_ROWS;
       case Filter filter -> domain(filter.input(), columns);
       case Sort sort -> domain(sort.input(), columns);
       case Limit limit -> domain(limit.input(), columns);

@@ -53,6 +53,7 @@ public final class Explain {
   private static String line(Plan plan) {
     return switch (plan) {
       case Scan scan -> "Scan " + scan.name() + suffix(" where ", scan.filter(), scan.fields());
+      case Plan.ForeignScan scan -> "Scan " + scan.name();
       case Filter filter -> "Filter " + text(filter.condition(), filter.fields());
       case Project project ->
           "Project " + named(project.expressions(), project.names(), project.input().fields());

@@ -45,6 +45,7 @@ public final class Optimizer {
         all.removeIf(term -> isImpliedBySchema(term, scan));
         yield new Scan(scan.name(), scan.table(), scan.schema(), Expressions.and(all));
       }
+      case Plan.ForeignScan scan -> filter(scan, conditions);
       case Filter filter -> {
         // Put the filter's own terms first, because the conditions pushed down from above may rely
         // on them as guards.

@@ -1,5 +1,6 @@
 package io.hydrion.module.table.plan;
 
+import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.data.SqlState;
@@ -11,6 +12,7 @@ import io.hydrion.module.table.expression.Expressions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
+import java.util.function.Predicate;
 
 /** A node of a relational query plan. Its expressions refer to input columns by position. */
 public sealed interface Plan {
@@ -23,6 +25,7 @@ public sealed interface Plan {
   default List<Plan> inputs() {
     return switch (this) {
       case Scan scan -> List.of();
+      case ForeignScan scan -> List.of();
       case Filter filter -> List.of(filter.input);
       case Project project -> List.of(project.input);
       case Join join -> List.of(join.left, join.right);
@@ -44,6 +47,7 @@ public sealed interface Plan {
     }
     return switch (this) {
       case Scan scan -> by.apply(scan);
+      case ForeignScan scan -> scan;
       case Filter filter -> new Filter(below.getFirst(), filter.condition);
       case Project project -> new Project(below.getFirst(), project.expressions, project.names);
       case Join join ->
@@ -110,6 +114,21 @@ public sealed interface Plan {
     @Override
     public List<Field> fields() {
       return schema.columns().stream().map(c -> new Field(c.name(), c.type())).toList();
+    }
+  }
+
+  /** Rows that are in no table. They are read while the plan runs, and only as far as needed. */
+  record ForeignScan(String name, List<Field> fields, Reader reader) implements Plan {
+    /** Produces the rows of a foreign scan. */
+    @FunctionalInterface
+    public interface Reader {
+      /**
+       * Reads the rows from the start, on the calling thread.
+       *
+       * @param to receives each batch, which is valid only during the call, and returns whether it
+       *     wants more
+       */
+      void read(Predicate<Rows> to);
     }
   }
 

@@ -2,10 +2,13 @@ package io.hydrion.module.table.service;
 
 import io.hydrion.execution.Request;
 import io.hydrion.execution.query.QueryRunner;
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Column;
+import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.format.FieldRows;
 import io.hydrion.module.table.format.TableLog;
 import io.hydrion.module.table.format.TableLog.Definition;
 import io.hydrion.module.table.service.KeyScan.Page;
@@ -16,9 +19,11 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
+import io.hydrion.util.text.Glob;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
 /** Copies live data into tables (decision 150). */
@@ -31,7 +36,7 @@ final class CacheTables {
 
   /**
    * Implements TABLE.SCAN, with which another cluster node fetches a page of this node's keys as
-   * rows.
+   * rows. A pattern without wildcards is looked up directly.
    */
   void scan(Request request, RespWriter out) {
     long cursor = TableArguments.number(request, 1, 0, Long.MAX_VALUE);
@@ -42,9 +47,14 @@ final class CacheTables {
     for (int i = 4; i < request.argc(); i++) {
       fields.add(request.copy(i));
     }
-    KeyScan scan =
-        new KeyScan(request, KeyScan.source(request, 2), request.copy(3), tables.sources.cluster());
-    Page page = scan.read(cursor, fields, request.budget());
+    byte[] pattern = request.copy(3);
+    KeyScan scan = tables.sources.scan(request, KeyScan.source(request, 2), pattern);
+    request.budget().reserve(3L * pattern.length); // for the key, in a buffer that doubles
+    byte[] key = Glob.unescape(pattern);
+    Page page =
+        key == null
+            ? scan.read(cursor, fields, request.budget())
+            : scan.lookUp(key, fields, request.budget());
     out.array(2);
     out.integer(page.cursor());
     out.array(page.rows().size());
@@ -91,7 +101,7 @@ final class CacheTables {
 
   private static Loaded into(Definition old, boolean replaces, LiveSource source, Query query) {
     List<String> fields = old.schema().columns().stream().map(Column::name).toList();
-    Demand demand = new Demand(fields, 0, Long.MAX_VALUE);
+    Demand demand = new Demand(fields, null, 0, Long.MAX_VALUE);
     return Loaded.of(
         old, insertion(source, old.schema(), demand, key -> {}, query), replaces, query);
   }
@@ -122,6 +132,25 @@ final class CacheTables {
       LiveSource source, Schema schema, Demand demand, Consumer<List<byte[]>> keys, Query query) {
     return TableLog.Insertion.of(
         query,
-        rows -> source.readRows(schema, demand, Long.MAX_VALUE, query.budget(), keys, rows::add));
+        insertion -> {
+          Budget memory = query.budget().child();
+          FieldRows batch =
+              new FieldRows(schema, source.keyColumn(), FieldRows.Conversion.ROUNDING, memory);
+          Predicate<Rows> insert =
+              rows -> {
+                insertion.add(rows);
+                return true;
+              };
+          source.read(
+              demand,
+              query.budget(),
+              keys,
+              record -> {
+                batch.add(record);
+                return !batch.isFull() || batch.flush(insert);
+              });
+          batch.flush(insert);
+          memory.releaseAll();
+        });
   }
 }

@@ -27,6 +27,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /** Reads the keys of a {@link KeyWalk} as rows. Used by one thread at a time. */
@@ -67,13 +68,23 @@ final class KeyScan {
   /** The heap overhead in bytes per value in a page of rows. */
   private static final int VALUE_BYTES = 32;
 
-  private final Source source;
+  /** Memory is reserved this far ahead, because a reservation costs more than copying a value. */
+  private static final int RESERVED_AHEAD = 4096;
+
+  final Source source;
   private final Keyspace keyspace;
   private final int database;
+  private final LongAdder keysRead;
   final KeyWalk walk;
 
-  /** Creates a scan, after checking the user's ACL permissions. */
-  KeyScan(Request request, Source source, byte[] glob, @Nullable Cluster cluster) {
+  /**
+   * Creates a scan, after checking the user's ACL permissions.
+   *
+   * @param keysRead counts the keys that become rows
+   */
+  KeyScan(
+      Request request, Source source, byte[] glob, @Nullable Cluster cluster, LongAdder keysRead) {
+    this.keysRead = keysRead;
     this.source = source;
     keyspace = request.keyspace();
     database = request.db().index();
@@ -96,7 +107,19 @@ final class KeyScan {
    */
   Page read(long cursor, List<byte[]> fields, Budget memory) {
     RowReader reader = new RowReader(fields, memory);
-    return new Page(walk.read(cursor, WORK_PER_PAGE, reader), reader.rows);
+    return page(walk.read(cursor, WORK_PER_PAGE, reader), reader);
+  }
+
+  /** As {@link #read}, for a single key. The page has one row or none. */
+  Page lookUp(byte[] key, List<byte[]> fields, Budget memory) {
+    RowReader reader = new RowReader(fields, memory);
+    walk.lookUp(key, reader);
+    return page(0, reader);
+  }
+
+  private Page page(long cursor, RowReader reader) {
+    keysRead.add(reader.rows.size());
+    return new Page(cursor, reader.rows);
   }
 
   /** Collects the rows of one page. Each field counts as one unit of work. */
@@ -105,11 +128,23 @@ final class KeyScan {
     final List<byte[]> fields;
     final DocumentFields documentFields;
     final Budget memory;
+    final List<ByteBuffer> fieldBuffers;
+    long reserved;
+    @Nullable HashValue flyweight;
 
     RowReader(List<byte[]> fields, Budget memory) {
       this.fields = fields;
       documentFields = new DocumentFields(source == Source.JSON ? fields : List.of());
       this.memory = memory;
+      fieldBuffers = fields.stream().map(ByteBuffer::wrap).toList();
+    }
+
+    private void reserve(long bytes) {
+      if (bytes > reserved) {
+        memory.reserve(bytes + RESERVED_AHEAD);
+        reserved += bytes + RESERVED_AHEAD;
+      }
+      reserved -= bytes;
     }
 
     @Override
@@ -127,8 +162,16 @@ final class KeyScan {
         partition.withValue(
             key, (in, whole) -> add(((JsonValue) in.object(whole)).document(), row));
       } else {
-        partition.withValue(key, (in, whole) -> add((HashValue) AggregateValue.of(in, whole), row));
+        partition.withValue(key, (in, whole) -> add(open(in, whole), row));
       }
+    }
+
+    private HashValue open(Partition partition, Entry key) {
+      if (flyweight == null) {
+        flyweight = (HashValue) AggregateValue.of(partition, key);
+      }
+      flyweight.open(partition, key);
+      return flyweight;
     }
 
     private void describe(Partition partition, Entry key, List<byte[]> row) {
@@ -145,7 +188,7 @@ final class KeyScan {
     }
 
     private void add(String field, String value, List<byte[]> row) {
-      memory.reserve(2L * VALUE_BYTES + field.length() + value.length());
+      reserve(2L * VALUE_BYTES + field.length() + value.length());
       row.add(Bytes.of(field));
       row.add(Bytes.of(value));
     }
@@ -163,10 +206,10 @@ final class KeyScan {
               }
             });
       }
-      for (byte[] field : fields) {
+      for (ByteBuffer field : fieldBuffers) {
         addWork(1);
-        if (hash.find(ByteBuffer.wrap(field), 0, field.length) && hash.expireAt() > now()) {
-          row.add(copy(field, 0, field.length));
+        if (hash.find(field, 0, field.capacity()) && hash.expireAt() > now()) {
+          row.add(field.array());
           row.add(copy(hash.bytes(), hash.valueOffset(), hash.valueLength()));
         }
       }
@@ -196,7 +239,7 @@ final class KeyScan {
       boolean isString = value.kind() == JsonKind.STRING;
       int length = isString ? value.size(Budget.NONE) : value.length();
       addWork(1 + length / KeyWalk.BYTES_PER_UNIT);
-      memory.reserve((long) VALUE_BYTES + length);
+      reserve((long) VALUE_BYTES + length);
       ByteBuffer text = Heap.allocate(length, () -> ByteBuffer.allocate(length));
       if (isString) {
         JsonStrings.writeContent(value, text::put);
@@ -208,8 +251,10 @@ final class KeyScan {
 
     private byte[] copy(ByteBuffer a, int off, int len) {
       addWork(1 + len / KeyWalk.BYTES_PER_UNIT);
-      memory.reserve((long) VALUE_BYTES + len);
-      return Heap.allocate(len, () -> Buffers.copy(a, off, len));
+      reserve((long) VALUE_BYTES + len);
+      return len < RESERVED_AHEAD
+          ? Buffers.copy(a, off, len)
+          : Heap.allocate(len, () -> Buffers.copy(a, off, len));
     }
 
     private byte[] copy(byte[] a, int off, int len) {

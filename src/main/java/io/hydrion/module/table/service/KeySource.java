@@ -16,7 +16,10 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.Slots;
+import io.hydrion.util.text.Glob;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -32,15 +35,17 @@ import org.jspecify.annotations.Nullable;
 final class KeySource implements LiveSource {
   private final Source source;
   private final byte[] pattern;
+  private final byte @Nullable [] onlyKey;
   private final KeyScan scan;
   private final @Nullable Cluster nodes;
   private final @Nullable BiFunction<Node, byte[], CompletableFuture<byte[]>> sender;
 
-  KeySource(Request request, Source source, byte[] pattern, @Nullable Cluster nodes) {
-    this.source = source;
+  KeySource(Request request, KeyScan scan, byte[] pattern, @Nullable Cluster nodes) {
+    source = scan.source;
     this.pattern = pattern;
     this.nodes = nodes;
-    scan = new KeyScan(request, source, pattern, nodes);
+    this.scan = scan;
+    onlyKey = Glob.unescape(pattern);
     sender = nodes == null ? null : nodes.proxy().senderFor(request.session());
   }
 
@@ -66,31 +71,62 @@ final class KeySource implements LiveSource {
     return source == Source.JSON;
   }
 
-  /** Visits the hash slots in order, on whichever node owns them, so that each is read once. */
   @Override
   public void read(
       Demand demand, Budget budget, Consumer<List<byte[]>> keys, Predicate<List<byte[]>> rows) {
-    checkSlots();
     List<byte[]> fields = demand.fields().stream().map(Bytes::utf8).toList();
     Budget memory = budget.child();
+    Predicate<Page> deliver =
+        page -> {
+          page.rows().forEach(keys);
+          boolean wantsMore = page.rows().stream().allMatch(rows);
+          memory.releaseAll();
+          budget.check();
+          return wantsMore;
+        };
+    List<ByteKey> wanted = onlyKey == null ? demand.keys() : List.of(new ByteKey(onlyKey));
+    if (wanted == null) {
+      walk(fields, memory, deliver);
+    } else {
+      lookUp(wanted, fields, memory, deliver);
+    }
+  }
+
+  /** Visits the hash slots in order, on whichever node owns them, so that each is read once. */
+  private void walk(List<byte[]> fields, Budget memory, Predicate<Page> to) {
+    checkSlots(scan.walk.firstSlot(), scan.walk.lastSlot());
     long cursor = 0;
     do {
-      budget.check();
       Node other = otherOwner(scan.walk.slotOf(cursor));
       Page page =
-          other == null ? scan.read(cursor, fields, memory) : ask(other, cursor, fields, memory);
-      page.rows().forEach(keys);
-      cursor = page.rows().stream().allMatch(rows) ? page.cursor() : 0;
-      memory.releaseAll();
+          other == null
+              ? scan.read(cursor, fields, memory)
+              : ask(other, cursor, pattern, fields, memory);
+      cursor = to.test(page) ? page.cursor() : 0;
     } while (cursor != 0);
+  }
+
+  private void lookUp(List<ByteKey> keys, List<byte[]> fields, Budget memory, Predicate<Page> to) {
+    for (byte[] key : keys.stream().map(ByteKey::bytes).filter(scan.walk::includes).toList()) {
+      int slot = Slots.of(key, 0, key.length);
+      checkSlots(slot, slot);
+      Node other = otherOwner(slot);
+      Page page =
+          other == null
+              ? scan.lookUp(key, fields, memory)
+              : ask(other, 0, Glob.escape(key), fields, memory);
+      if (!to.test(page)) {
+        return;
+      }
+    }
   }
 
   /**
    * Fails up front if a slot is unavailable or migrating. Failing later would waste work, because a
    * forwarding node retries the command after TRYAGAIN.
    */
-  private void checkSlots() {
-    for (int slot = scan.walk.firstSlot(); nodes != null && slot <= scan.walk.lastSlot(); slot++) {
+  private void checkSlots(int first, int last) {
+    for (int slot = first; nodes != null && slot <= last; slot++) {
       Topology topology = nodes.view().topology();
       Node owner = topology.owner(slot);
       if (owner == null || owner.hasFailed()) {
@@ -110,11 +146,11 @@ final class KeySource implements LiveSource {
     return nodes == null || nodes.view().isSelf(owner) ? null : owner;
   }
 
-  private Page ask(Node node, long cursor, List<byte[]> fields, Budget memory) {
+  private Page ask(Node node, long cursor, byte[] glob, List<byte[]> fields, Budget memory) {
     RespWriter command = new RespWriter();
     command.array(4 + fields.size());
     List.of("TABLE.SCAN", Long.toString(cursor), source.name()).forEach(command::bulk);
-    command.bulk(pattern);
+    command.bulk(glob);
     fields.forEach(command::bulk);
     byte[] reply =
         FanOut.await(Objects.requireNonNull(sender).apply(node, command.toBytes()), memory);

@@ -1,14 +1,15 @@
 package io.hydrion.module.table.service;
 
 import io.hydrion.memory.Budget;
-import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Utf8;
 import io.hydrion.module.table.format.FieldRows;
+import io.hydrion.util.ByteKey;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Keys, time series or events, read as rows with the permissions of one client. A command's handler
@@ -20,12 +21,13 @@ interface LiveSource {
    * What a reader needs. A source may deliver more.
    *
    * @param fields the names of the fields; empty for all
+   * @param keys the names of the keys, without duplicates; null for all
    * @param fromMillis the time of the first sample of a time series
    * @param toMillis the time of the last one
    */
-  record Demand(List<String> fields, long fromMillis, long toMillis) {
-    static final Demand ALL = new Demand(List.of(), 0, Long.MAX_VALUE);
-    static final Demand NO_SAMPLES = new Demand(List.of(), Long.MAX_VALUE, Long.MAX_VALUE);
+  record Demand(List<String> fields, @Nullable List<ByteKey> keys, long fromMillis, long toMillis) {
+    static final Demand ALL = new Demand(List.of(), null, 0, Long.MAX_VALUE);
+    static final Demand NO_SAMPLES = new Demand(List.of(), null, Long.MAX_VALUE, Long.MAX_VALUE);
   }
 
   /** Returns the columns that exist whatever the data is. The first holds the key or stream. */
@@ -48,28 +50,8 @@ interface LiveSource {
   void read(
       Demand demand, Budget budget, Consumer<List<byte[]>> keys, Predicate<List<byte[]>> rows);
 
-  /** Reads up to {@code limit} rows as batches with the given columns. */
-  default void readRows(
-      Schema schema,
-      Demand demand,
-      long limit,
-      Budget budget,
-      Consumer<List<byte[]>> keys,
-      Consumer<Rows> to) {
-    Budget batch = budget.child();
-    String keyColumn = fixedColumns(Type.TEXT).build().columns().getFirst().name();
-    FieldRows rows = new FieldRows(schema, keyColumn, batch, to);
-    long[] count = {0};
-    read(
-        demand,
-        budget,
-        keys,
-        record -> {
-          rows.add(record);
-          return ++count[0] < limit;
-        });
-    rows.flush();
-    batch.releaseAll();
+  default String keyColumn() {
+    return fixedColumns(Type.TEXT).build().columns().getFirst().name();
   }
 
   /** Infers the columns of a source from the records of its keys. */

@@ -10,6 +10,7 @@ import io.hydrion.module.timeseries.command.LabelIndex;
 import io.hydrion.module.timeseries.command.SeriesSearch;
 import io.hydrion.util.Bytes;
 import java.util.List;
+import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /** Opens the live data of a server or cluster for queries and for TABLE.LOAD. Thread-safe. */
@@ -17,6 +18,7 @@ final class LiveSources {
   private final ModuleContext context;
   private final LabelIndex labels;
   private final EventService events;
+  private final LongAdder keysRead = new LongAdder();
 
   LiveSources(ModuleContext context) {
     this.context = context;
@@ -28,6 +30,16 @@ final class LiveSources {
     return context.cluster();
   }
 
+  /** Returns how many keys of this node have been read as rows. */
+  long keysRead() {
+    return keysRead.sum();
+  }
+
+  /** Opens the keys of this node alone. */
+  KeyScan scan(Request request, KeyScan.Source source, byte[] pattern) {
+    return new KeyScan(request, source, pattern, context.cluster(), keysRead);
+  }
+
   LiveSource open(Request request, SourceCall call) {
     return open(request, call.kind(), call.arguments().stream().map(Bytes::utf8).toList());
   }
@@ -36,11 +48,15 @@ final class LiveSources {
   LiveSource open(Request request, SourceKind kind, List<byte[]> arguments) {
     byte[] pattern = arguments.getFirst();
     return switch (kind) {
-      case HASHES -> new KeySource(request, KeyScan.Source.HASHES, pattern, cluster());
-      case JSON -> new KeySource(request, KeyScan.Source.JSON, pattern, cluster());
-      case KEYS -> new KeySource(request, KeyScan.Source.KEYS, pattern, cluster());
+      case HASHES -> openKeys(request, KeyScan.Source.HASHES, pattern);
+      case JSON -> openKeys(request, KeyScan.Source.JSON, pattern);
+      case KEYS -> openKeys(request, KeyScan.Source.KEYS, pattern);
       case SERIES -> new SeriesSource(SeriesSearch.ofSamples(labels, request, arguments));
       case EVENTS -> new EventSource(events, request, pattern);
     };
+  }
+
+  private LiveSource openKeys(Request request, KeyScan.Source source, byte[] pattern) {
+    return new KeySource(request, scan(request, source, pattern), pattern, context.cluster());
   }
 }

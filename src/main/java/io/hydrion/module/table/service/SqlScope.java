@@ -39,7 +39,7 @@ final class SqlScope {
   /*
    * The planner knows only tables, so a view or a function is given to it as an empty table with the
    * right columns. In the resulting plan, plan() replaces each view by the plan of its own query.
-   * Once the whole plan shows what is needed of each function, load() reads the live data.
+   * Once the whole plan shows what is needed of each function, load() puts the live data in.
    *
    * A view's query may depend on the order of columns, as SELECT * in a UNION does. So the planner
    * is shown the relations behind a view with the columns that they had at CREATE VIEW.
@@ -289,7 +289,7 @@ final class SqlScope {
         .strip();
   }
 
-  /** Reads the live data that a plan needs, and returns a plan that can run. */
+  /** Connects a plan to the live data that it needs, and returns a plan that can run. */
   Plan load(Plan plan) {
     if (liveTables.isEmpty()) {
       return plan;
@@ -299,9 +299,13 @@ final class SqlScope {
     for (LiveTable table : liveTables.values()) {
       ScanUsage usage = usages.get(table.placeholder.table());
       if (usage != null) {
-        loaded.put(table.placeholder.table(), table.load(usage, query.budget()));
+        loaded.put(table.placeholder.table(), table.load(usage, combinesInputs(plan), query));
       }
     }
     return replace(plan, loaded);
+  }
+
+  private static boolean combinesInputs(Plan plan) {
+    return plan.inputs().size() > 1 || plan.inputs().stream().anyMatch(SqlScope::combinesInputs);
   }
 }

@@ -31,6 +31,8 @@ public final class TableModule implements ServerModule {
   private static final Directive<Boolean> POSTGRES_ALLOW_CLEARTEXT =
       bool("postgres-allow-cleartext", "no").hiddenName();
 
+  private static final MetricFamily KEYS_READ =
+      counter("table_keys_read", "Keys that SQL and TABLE.LOAD have read as rows");
   private static final MetricFamily GPU_READY =
       gauge("gpu_ready", "1 if the GPU has passed its self-test and is used");
   private static final MetricFamily GPU_FAILED =
@@ -63,6 +65,9 @@ public final class TableModule implements ServerModule {
     context.addCommands(new TableCommands(tables).table());
     context.addCommands(new CodecCommands(tables).table());
     context.addCommands(List.of(new CatalogCommand(context).definition()));
+    context.addInfo(
+        new InfoSection(
+            "Tables", Shown.WITH_ALL, out -> out.put(KEYS_READ, tables.sources.keysRead())));
     context.addInfo(
         new InfoSection("GPU", Shown.WITH_ALL, out -> report(tables.gpu().status(), out)));
     context.addHealthCheck(() -> check(tables.gpu().status()));

@@ -1,5 +1,6 @@
 package io.hydrion.module.table.service;
 
+import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
@@ -11,8 +12,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests views and table functions on a single server. */
 class ViewsTest extends StoreServers {
@@ -309,13 +314,143 @@ class ViewsTest extends StoreServers {
         """
         [] CREATE VIEW h AS SELECT * FROM hashes('h:*')
         CONFIG SET work-memory 12mb maxmemory 1mb maxmemory-policy noeviction; SET a 1 => -OOM…
-        [] SELECT max(s) FROM h => -OOM…
+        [] SELECT s FROM h => -OOM…
+        [] SELECT length(max(s)) FROM h => [[404]]
+        [] SELECT n % 2, count(s) FROM h GROUP BY 1 ORDER BY 1 => [[0, 30000], [1, 30000]]
+        [] SELECT n, s FROM h ORDER BY n DESC LIMIT 2 => [[60000, x…x60000], [59999, x…x59999]]
+        [t] SELECT t.s, max(h.s) FROM h JOIN t ON id = n % 2 GROUP BY 1 => [[a, x…x9999]]
         [] SELECT sum(n) FROM h => [[1800030000]]
         [] SELECT count(s) FROM (SELECT s FROM h LIMIT 5 OFFSET 3) => [[5]]
         [] SELECT count(*) FROM (SELECT n FROM h WHERE n > 59990 LIMIT 5) => [[5]]
         [] SELECT n FROM h ORDER BY n LIMIT 1 => [[1]]
         [] CREATE VIEW v AS SELECT 1 => -OOM…
         [] DROP VIEW h
+        """);
+  }
+
+  private long keysRead() {
+    String info = String.valueOf(CommandTest.run(client, "INFO", "tables"));
+    return Long.parseLong(info.replaceAll("(?s).*table_keys_read:(\\d+).*", "$1"));
+  }
+
+  /** Checks a line of {@link #check}, and returns how many keys it has read. */
+  private long keysReadBy(String line) {
+    long before = keysRead();
+    check(line);
+    return keysRead() - before;
+  }
+
+  @Test
+  void keys_areLookedUpDirectly() {
+    addHashes(100);
+    check(
+        """
+        [] CREATE VIEW h AS SELECT __key AS id, n FROM hashes('h:*') AS h (n INT)
+        SET h:text 1; HSET h:gone n 1; PEXPIRE h:gone 1; HSET h:* n 0
+        """);
+    clock.advanceMillis(2);
+    String many = IntStream.rangeClosed(1, 40).mapToObj(n -> "'h:" + n + "'").collect(joining(","));
+    Map.of(
+            "id = 'h:5' => [[5]]",
+            1,
+            "'h:*' = id => [[0]]",
+            1,
+            "id = 'h:5' AND n > 5 => [[null]]",
+            1,
+            "id IN ('h:5', 'h:5', 'h:6', NULL, 'h:none') => [[11]]",
+            2,
+            "id IN (" + many + ") => [[820]]",
+            40,
+            "(id = 'h:5' AND n = 5) OR id = 'h:7' => [[12]]",
+            2,
+            "id IN ('u:1', 'h:text', 'h:gone') => [[null]]",
+            0,
+            "id = 'h:5' OR n = 6 => [[11]]",
+            101,
+            "id <> 'h:5' => [[5045]]",
+            101)
+        .forEach(
+            (rest, count) ->
+                assertThat(keysReadBy("[] SELECT sum(n) FROM h WHERE " + rest))
+                    .as(rest)
+                    .isEqualTo((long) count));
+    assertThat(
+            keysReadBy(
+                "[] SELECT a.n, b.n FROM h a, h b WHERE a.id = 'h:1' AND b.id = 'h:2' => [[1, 2]]"))
+        .isEqualTo(2);
+    long before = keysRead();
+    assertThat(sql(client, "", "SELECT n FROM h WHERE id = $1", "PARAMS", "1", "h:9"))
+        .isEqualTo("[[9]]");
+    assertThat(sql(client, "", "SELECT n FROM h WHERE id = ANY($1)", "PARAMS", "1", "{h:8}"))
+        .isEqualTo("[[8]]");
+    assertThat(keysRead() - before).isEqualTo(2);
+    check(user("~h ~h:1"), "[] SELECT n FROM h WHERE id IN ('h:1', 'h:2') => [[1]]");
+  }
+
+  @Test
+  void previews_stopReadingEarly() {
+    addHashes(8000);
+    check("[] CREATE VIEW h AS SELECT * FROM hashes('h:*') AS h (n INT, s TEXT)");
+    for (String query :
+        List.of(
+            "* FROM h WHERE 1 = 0",
+            "* FROM h ORDER BY n LIMIT 0",
+            "* FROM (SELECT count(*) FROM h) AS c WHERE 1 = 0",
+            "* FROM h JOIN t ON id = n LIMIT 0")) {
+      assertThat(keysReadBy("[t] SELECT " + query + " => []")).as(query).isZero();
+    }
+    // Keys are read in pages of about a thousand.
+    assertThat(keysReadBy("[] SELECT n % 9 FROM h WHERE n % 9 = 1 LIMIT 2 => [[1], [1]]"))
+        .isBetween(2L, 2000L);
+    assertThat(keysReadBy("[] SELECT n FROM h WHERE n = 7777 LIMIT 2 => [[7777]]")).isEqualTo(8000);
+    assertThat(keysReadBy("[] SELECT n FROM h WHERE n = (SELECT max(n) FROM h) => [[8000]]"))
+        .isEqualTo(8000);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "BIGINT, 01067,",
+    "BIGINT, +4930123,",
+    "BIGINT, -5, -5",
+    "INT, 0, 0",
+    "DOUBLE, 01067,",
+    "DOUBLE, 9007199254740993,",
+    "DOUBLE, 1152921504606846976,",
+    "DOUBLE, 0.1234567890123456789,",
+    "DOUBLE, 1e-400,",
+    "DOUBLE, 1e-99999999999,",
+    "DOUBLE, 0.10000000000000001, 0.1",
+    "DOUBLE, 2.50, 2.5",
+    "REAL, 16777217,",
+    "REAL, 0.1234567, 0.1234567",
+    "'DECIMAL(9,2)', 1.005,",
+    "'DECIMAL(9,2)', 007.5,",
+    "'DECIMAL(9,2)', 1.500, 1.50",
+    "DATE, 2026-01-05T10:00:00,",
+    "DATE, 2026-01-05T00:00:00Z, 2026-01-05",
+    "TIMESTAMP, 2026-01-05T10:00:00.123456789Z,",
+    "TIMESTAMP, 2026-01-05T10:00:00.123456000Z, 2026-01-05…10:00:00.123456…",
+  })
+  void value_isKept_orFailsTheQuery(String type, String stored, @Nullable String shown) {
+    check(
+        "HSET z x %s\n[] SELECT x FROM hashes('z') AS h (x %s) => %s"
+            .formatted(
+                stored,
+                type,
+                shown == null ? "-ERR hashes('z'): key 'z', column 'x': …" : "[[" + shown + "]]"));
+  }
+
+  @Test
+  void inferredColumn_neverAltersAValue() {
+    check(
+        """
+        HSET z:1 zip 10115 at 2026-01-05T10:00:00.123456789Z
+        [] CREATE VIEW z AS SELECT * FROM hashes('z:*')
+        HSET z:2 zip 01067
+        [] SELECT zip FROM z => -ERR …key 'z:2', column 'zip': '01067' would be altered as I64…
+        [] SELECT max("at") FROM z => [[2026-01-05T10:00:00.123456789Z]]
+        [] CREATE OR REPLACE VIEW z AS SELECT * FROM hashes('z:*')
+        [] SELECT min(zip) FROM z => [[01067]]
         """);
   }
 
