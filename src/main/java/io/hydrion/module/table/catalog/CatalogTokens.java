@@ -129,7 +129,11 @@ final class CatalogTokens {
   }
 
   CatalogType type() {
-    String name = accept("character", "varying") ? "varchar" : qualifiedName().name();
+    // The keyword CHAR is bpchar. The type whose name is "char" needs quotes or a schema.
+    String name =
+        accept("character", "varying") || accept("char", "varying")
+            ? "varchar"
+            : accept("char") ? "bpchar" : qualifiedName().name();
     accept("precision");
     accept("without", "time", "zone");
     CatalogType type = CatalogType.named(accept("with", "time", "zone") ? name + "tz" : name);

@@ -93,7 +93,8 @@ final class TermCompiler {
     arguments.addFirst(compiler.calls.cast(compile(cast.value(), scope), cast.type()));
     return arguments.size() == 1
         ? arguments.getFirst()
-        : compiler.calls.compile("apply_modifiers", arguments, null);
+        : compiler.calls.cast(
+            compiler.calls.compile("apply_modifiers", arguments, null), cast.type());
   }
 
   static SelectPlan selectFor(String function, @Nullable SelectPlan select) {
@@ -185,6 +186,12 @@ final class TermCompiler {
   }
 
   private Scalar quantified(Quantified term, Scope scope) {
+    List<Term> fields = TermParser.rowFields(term.left());
+    if (fields != null
+        && term.array() instanceof Subquery rows
+        && term.operator().matches("=|<>")) {
+      return quantifiedRow(term, compile(fields, scope), compiler.query(rows.query(), scope));
+    }
     Scalar left = compile(term.left(), scope);
     Scalar right = compile(term.array(), scope);
     Scalar array =
@@ -205,6 +212,31 @@ final class TermCompiler {
               i -> {
                 element.row = new Object[] {values[i]};
                 return test.get();
+              });
+        });
+  }
+
+  /** Compares a row with ANY or ALL rows of a subquery, by {@code =} or {@code <>}. */
+  private Scalar quantifiedRow(Quantified term, List<Scalar> fields, RowSource source) {
+    if (source.columns().size() != fields.size()) {
+      throw SqlState.SYNTAX_ERROR.error("the subquery must return %s columns", fields.size());
+    }
+    Cursor other = compiler.newCursor();
+    List<Scalar> tests = new ArrayList<>();
+    for (int i = 0; i < fields.size(); i++) {
+      Scalar column = compiler.read(other, i, source.columns().get(i).type().resolved());
+      tests.add(compiler.calls.compile(term.operator(), List.of(fields.get(i), column), null));
+    }
+    return new Scalar(
+        CatalogType.BOOL,
+        () -> {
+          List<Object[]> rows = source.rows().get();
+          return junction(
+              term.isAll(),
+              rows.size(),
+              row -> {
+                other.row = rows.get(row);
+                return junction(term.operator().equals("="), tests.size(), i -> tests.get(i).get());
               });
         });
   }

@@ -17,6 +17,7 @@ import io.hydrion.module.table.catalog.CatalogSyntax.SortKey;
 import io.hydrion.module.table.catalog.CatalogSyntax.Star;
 import io.hydrion.module.table.catalog.CatalogSyntax.Subquery;
 import io.hydrion.module.table.catalog.CatalogSyntax.Term;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.sql.text.SqlToken;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
@@ -24,6 +25,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Parses the scalar expressions of a catalog query by precedence climbing. IN, BETWEEN, LIKE and
@@ -43,6 +45,11 @@ final class TermParser {
 
   private static final Set<String> AGGREGATES =
       Set.of("count", "sum", "avg", "min", "max", "bool_and", "bool_or", "array_agg", "string_agg");
+
+  private static final Term ONE = new Constant(1L, CatalogType.INT4);
+
+  /** A row is a call with this name, which can only be compared. */
+  private static final String ROW = "row";
 
   /** PostgreSQL's levels of operator precedence, from the lowest. */
   private enum Level {
@@ -148,7 +155,7 @@ final class TermParser {
     String quantifier = in.acceptAny("any", "some", "all");
     if (quantifier.isEmpty()) {
       Term right = above(level);
-      return new Call(
+      return apply(
           operator,
           left,
           level == Level.PREDICATE && in.accept("escape")
@@ -189,7 +196,7 @@ final class TermParser {
     if (isAtQuery()) {
       return notIf(isNegated, new Quantified("=", false, left, subquery(Subquery.Use.ARRAY)));
     }
-    List<Term> tests = in.close(in.list(() -> new Call("=", left, term())));
+    List<Term> tests = in.close(in.list(() -> apply("=", left, term())));
     return notIf(isNegated, tests.size() == 1 ? tests.getFirst() : new Call("OR", tests));
   }
 
@@ -209,7 +216,11 @@ final class TermParser {
   }
 
   private Term cast(Term value) {
-    return new Cast(value, in.type(), in.accept("(") ? in.close(in.list(this::term)) : List.of());
+    // These two spellings stand for character(1).
+    boolean isOneCharacter = in.isAt("char") || in.isAt("character");
+    CatalogType type = in.type();
+    List<Term> implied = isOneCharacter && type.name().equals("bpchar") ? List.of(ONE) : List.of();
+    return new Cast(value, type, in.accept("(") ? in.close(in.list(this::term)) : implied);
   }
 
   private Term subquery(Subquery.Use use) {
@@ -232,7 +243,7 @@ final class TermParser {
       return subquery(Subquery.Use.EXISTS);
     }
     return switch (in.acceptAny("(", "*", "-", "not", "null", "true", "false", "case", "array")) {
-      case "(" -> isAtQuery() ? subquery(Subquery.Use.SCALAR) : in.close(term());
+      case "(" -> isAtQuery() ? subquery(Subquery.Use.SCALAR) : parenthesized();
       case "*" -> new Star(null);
       case "-" -> new Call("-", new Constant(0L, CatalogType.INT4), above(Level.PRODUCT));
       case "not" -> new Call("NOT", above(Level.AND));
@@ -243,6 +254,32 @@ final class TermParser {
       case "array" -> in.accept("(") ? subquery(Subquery.Use.ARRAY) : array();
       default -> named();
     };
+  }
+
+  private Term parenthesized() {
+    List<Term> terms = in.close(in.list(this::term));
+    return terms.size() == 1 ? terms.getFirst() : new Call(ROW, terms);
+  }
+
+  /** Applies a binary operator. Two rows are equal if all their fields are. */
+  private static Term apply(String operator, Term left, Term right) {
+    List<Term> first = rowFields(left);
+    List<Term> second = rowFields(right);
+    if (first == null || second == null || !(operator.equals("=") || operator.equals("<>"))) {
+      return new Call(operator, left, right);
+    } else if (first.size() != second.size()) {
+      throw SqlState.SYNTAX_ERROR.error("the compared rows must have the same number of fields");
+    }
+    List<Term> tests = new ArrayList<>();
+    for (int i = 0; i < first.size(); i++) {
+      tests.add(new Call("=", first.get(i), second.get(i)));
+    }
+    return notIf(operator.equals("<>"), new Call("AND", tests));
+  }
+
+  /** Returns the fields of a row such as {@code (a, b)}, or null for any other term. */
+  static @Nullable List<Term> rowFields(Term term) {
+    return term instanceof Call call && call.name().equals(ROW) ? call.arguments() : null;
   }
 
   /** Parses CASE into a call with alternating conditions and results. */
@@ -317,9 +354,14 @@ final class TermParser {
   List<Term> arguments() {
     List<Term> arguments = in.isAt(")") ? new ArrayList<>() : in.list(this::term);
     if (in.accept("from")) {
-      do {
+      arguments.add(term());
+      if (in.accept("for")) {
         arguments.add(term());
-      } while (in.accept("for"));
+      }
+    } else if (in.accept("for")) {
+      Term length = term();
+      arguments.add(in.accept("from") ? term() : ONE);
+      arguments.add(length);
     }
     return arguments;
   }

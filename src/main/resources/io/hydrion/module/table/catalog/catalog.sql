@@ -17,7 +17,7 @@ TABLE hydrion.databases (oid oid, name name);
 TABLE hydrion.keywords (word);
 TABLE hydrion.catalogs (schema name, name name);
 TABLE hydrion.types (oid oid, name name, sql_name, length int2, kind, element oid, array_type oid);
-TABLE hydrion.relations (oid oid, name name, kind char, definition, row_count int8, bytes int8,
+TABLE hydrion.relations (oid oid, name name, kind "char", definition, row_count int8, bytes int8,
   is_writable bool, width int2);
 TABLE hydrion.columns (relation oid, number int2, name name, type oid, modifier int4,
   is_nullable bool, index oid);
@@ -48,9 +48,9 @@ VIEW pg_class AS SELECT oid, name relname, 2200::oid relnamespace, 0::oid reltyp
     0::oid relfilenode, 0::oid reltablespace, 0 relpages, row_count::float4 reltuples,
     0 relallvisible, 0::oid reltoastrelid,
     EXISTS (SELECT FROM hydrion.indexes WHERE relation = r.oid) relhasindex, false relisshared,
-    'p'::char relpersistence, kind relkind, width::int2 relnatts, 0::int2 relchecks,
+    'p'::"char" relpersistence, kind relkind, width::int2 relnatts, 0::int2 relchecks,
     false relhasrules, false relhastriggers, false relhassubclass, false relrowsecurity,
-    false relforcerowsecurity, true relispopulated, 'd'::char relreplident, false relispartition,
+    false relforcerowsecurity, true relispopulated, 'd'::"char" relreplident, false relispartition,
     0::oid relrewrite, 0::oid relfrozenxid, 0::oid relminmxid,
     CASE WHEN NOT is_writable THEN ARRAY[format('%I=r/%I', user, user)] END relacl,
     NULL::text[] reloptions, NULL relpartbound
@@ -59,8 +59,8 @@ VIEW pg_class AS SELECT oid, name relname, 2200::oid relnamespace, 0::oid reltyp
 
 VIEW pg_attribute AS SELECT relation attrelid, name attname, type atttypid, -1 attstattarget,
     typlen attlen, number attnum, 0 attndims, -1 attcacheoff, modifier atttypmod, typbyval attbyval,
-    typalign attalign, typstorage attstorage, ''::char attcompression, NOT is_nullable attnotnull,
-    false atthasdef, false atthasmissing, ''::char attidentity, ''::char attgenerated,
+    typalign attalign, typstorage attstorage, ''::"char" attcompression, NOT is_nullable attnotnull,
+    false atthasdef, false atthasmissing, ''::"char" attidentity, ''::"char" attgenerated,
     false attisdropped, true attislocal, 0 attinhcount, typcollation attcollation,
     NULL::text[] attacl, NULL::text[] attoptions, NULL::text[] attfdwoptions, NULL attmissingval
   FROM (SELECT * FROM hydrion.columns
@@ -76,25 +76,25 @@ VIEW pg_index AS SELECT oid indexrelid, relation indrelid, 1::int2 indnatts, 1::
   FROM hydrion.indexes;
 
 VIEW pg_type AS SELECT oid, name typname, 11::oid typnamespace, 10::oid typowner, length typlen,
-    length BETWEEN 1 AND 8 typbyval, CASE kind WHEN 'PSEUDO' THEN 'p' ELSE 'b' END::char typtype,
+    length BETWEEN 1 AND 8 typbyval, CASE kind WHEN 'PSEUDO' THEN 'p' ELSE 'b' END::"char" typtype,
     CASE WHEN kind IN ('INTEGER', 'FLOAT') OR name = 'numeric' THEN 'N'
       WHEN name IN ('date', 'timestamp', 'timestamptz') THEN 'D'
-      WHEN kind = 'OPAQUE' THEN 'U' ELSE left(kind, 1) END::char typcategory,
-    false typispreferred, true typisdefined, ','::char typdelim, 0::oid typrelid,
+      WHEN kind = 'OPAQUE' THEN 'U' ELSE left(kind, 1) END::"char" typcategory,
+    false typispreferred, true typisdefined, ','::"char" typdelim, 0::oid typrelid,
     0::regproc typsubscript, element typelem, array_type typarray,
     (io + 1)::regproc typinput, (io + 2)::regproc typoutput, (io + 3)::regproc typreceive,
     (io + 4)::regproc typsend,
-    0::regproc typmodin, 0::regproc typmodout, 0::regproc typanalyze, 'i'::char typalign,
-    'p'::char typstorage, false typnotnull, 0::oid typbasetype, -1 typtypmod, 0 typndims,
+    0::regproc typmodin, 0::regproc typmodout, 0::regproc typanalyze, 'i'::"char" typalign,
+    'p'::"char" typstorage, false typnotnull, 0::oid typbasetype, -1 typtypmod, 0 typndims,
     CASE kind WHEN 'STRING' THEN 100 ELSE 0 END::oid typcollation, NULL typdefaultbin,
     NULL typdefault, NULL::text[] typacl
   FROM hydrion.type_io;
 
 VIEW pg_proc AS SELECT oid::oid, proname::name, 11::oid pronamespace, 10::oid proowner,
-    12::oid prolang, 1::float4 procost, 0::float4 prorows, 0::oid provariadic, 'f'::char prokind,
-    false prosecdef, false proleakproof, true proisstrict, false proretset, 's'::char provolatile,
-    's'::char proparallel, 0::int2 pronargs, 0::int2 pronargdefaults, prorettype::oid,
-    ''::oidvector proargtypes, NULL::oid[] proallargtypes, NULL::char[] proargmodes,
+    12::oid prolang, 1::float4 procost, 0::float4 prorows, 0::oid provariadic, 'f'::"char" prokind,
+    false prosecdef, false proleakproof, true proisstrict, false proretset, 's'::"char" provolatile,
+    's'::"char" proparallel, 0::int2 pronargs, 0::int2 pronargdefaults, prorettype::oid,
+    ''::oidvector proargtypes, NULL::oid[] proallargtypes, NULL::"char"[] proargmodes,
     NULL::text[] proargnames, NULL proargdefaults, proname prosrc, NULL probin, NULL prosqlbody,
     NULL::text[] proconfig, NULL::text[] proacl
   FROM (SELECT DISTINCT io + n, prefix || suffix, CASE n WHEN 2 THEN 2275 WHEN 4 THEN 17
@@ -102,14 +102,14 @@ VIEW pg_proc AS SELECT oid::oid, proname::name, 11::oid pronamespace, 10::oid pr
     FROM hydrion.type_io, unnest('{in,out,recv,send}'::text[]) WITH ORDINALITY f(suffix, n))
     p(oid, proname, prorettype);
 
-VIEW pg_am AS SELECT oid::oid, amname::name, 0::regproc amhandler, amtype::char
+VIEW pg_am AS SELECT oid::oid, amname::name, 0::regproc amhandler, amtype::"char"
   FROM (VALUES (2, 'heap', 't'), (403, 'btree', 'i'), (405, 'hash', 'i')) a(oid, amname, amtype);
 
 VIEW pg_collation AS SELECT 100::oid oid, 'default'::name collname, 11::oid collnamespace,
-  10::oid collowner, 'd'::char collprovider, true collisdeterministic, -1 collencoding,
+  10::oid collowner, 'd'::"char" collprovider, true collisdeterministic, -1 collencoding,
   NULL collcollate, NULL collctype, NULL colliculocale, NULL collversion;
 
-VIEW pg_database AS SELECT oid, name datname, 10::oid datdba, 6 encoding, 'c'::char datlocprovider,
+VIEW pg_database AS SELECT oid, name datname, 10::oid datdba, 6 encoding, 'c'::"char" datlocprovider,
     false datistemplate, true datallowconn, -1 datconnlimit, 0::oid datfrozenxid, 0::oid datminmxid,
     1663::oid dattablespace, 'C' datcollate, 'C' datctype, NULL daticulocale, NULL datcollversion,
     NULL::text[] datacl
@@ -136,7 +136,7 @@ VIEW pg_settings AS SELECT name, setting, NULL unit, NULL category,
 
 VIEW pg_show_all_settings AS SELECT * FROM pg_settings;
 
-VIEW pg_get_keywords AS SELECT word, 'R'::char catcode, 'reserved' catdesc FROM hydrion.keywords;
+VIEW pg_get_keywords AS SELECT word, 'R'::"char" catcode, 'reserved' catdesc FROM hydrion.keywords;
 
 VIEW pg_tables AS SELECT current_schema schemaname, relname tablename, user tableowner,
     NULL::name tablespace, relhasindex hasindexes, false hasrules, false hastriggers,
@@ -277,7 +277,8 @@ FUNCTION to_regclass(text) regclass AS (SELECT oid FROM parse_ident($1) parts, h
 FUNCTION regclassout(oid) text AS
   coalesce((SELECT quote_ident(name) FROM hydrion.classes WHERE oid = $1), $1::text);
 FUNCTION to_regtype(text) regtype AS (SELECT oid FROM hydrion.types,
-    regexp_replace(lower($1), '^pg_catalog\.|"|\(.*\)', '', 'g') wanted
+    regexp_replace(regexp_replace(lower($1), '^char\b', 'character'),
+      '^"?pg_catalog"?\.|"|\(.*\)', '', 'g') wanted
   WHERE regexp_replace(wanted, '^int\b', 'integer') IN (name, sql_name)
     OR name = '_' || replace(wanted, '[]', '') AND wanted LIKE '%[]');
 FUNCTION regtypeout(oid) text AS format_type($1, NULL);
