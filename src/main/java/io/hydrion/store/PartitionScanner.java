@@ -7,6 +7,7 @@ import io.hydrion.store.tier.TierKey;
 import io.hydrion.util.Blocks;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
+import java.nio.ByteBuffer;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import java.util.random.RandomGenerator;
@@ -22,6 +23,8 @@ public final class PartitionScanner {
 
   /** A scan prefetches the records of a slot that has at most this many. */
   private static final int PREFETCHED_MAX = 1024;
+
+  private static final int CACHE_LINE_BYTES = 64;
 
   /**
    * The delay before a hash that could not be swept is tried again. Without it, such hashes would
@@ -99,8 +102,7 @@ public final class PartitionScanner {
         };
     LongConsumer visiting = element -> once.visit(partition.load(entry, slot, element));
     if (cursor == 0 && keys.size(slot & slotMask) <= PREFETCHED_MAX) {
-      // The records are scattered. Reading them all first lets their cache misses overlap.
-      keys.forEach(slot & slotMask, element -> prefetch(element, entry));
+      prefetch(slot, entry);
     }
     long next = cursor;
     do {
@@ -109,10 +111,20 @@ public final class PartitionScanner {
     return next;
   }
 
-  private void prefetch(long element, Entry entry) {
-    int address = KeyIndex.address(element);
-    // Storing the byte keeps the JIT compiler from eliminating the read.
-    entry.position = Blocks.get(arena.chunk(address), arena.offset(address));
+  /** Reads a slot's scattered records in a tight loop, so that their cache misses overlap. */
+  private void prefetch(int slot, Entry entry) {
+    LongArrayList elements = SAMPLED.get();
+    elements.clear();
+    keys.forEach(slot & slotMask, elements::add);
+    int sum = 0;
+    for (int i = 0; i < elements.size(); i++) {
+      int address = KeyIndex.address(elements.getLong(i));
+      ByteBuffer chunk = arena.chunk(address);
+      int offset = arena.offset(address);
+      sum += Blocks.get(chunk, offset);
+      sum += Blocks.get(chunk, Math.min(offset + CACHE_LINE_BYTES, chunk.capacity() - 1));
+    }
+    entry.position = sum; // keeps the JIT compiler from eliminating the prefetch reads
   }
 
   /**

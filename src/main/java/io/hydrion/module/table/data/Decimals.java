@@ -40,6 +40,34 @@ public final class Decimals {
         : BigDecimal.valueOf(unscaled, scale).doubleValue(); // a division would round twice
   }
 
+  /**
+   * Returns the double that is nearest to a short, plain number such as {@code -12.50}, several
+   * times faster than the JDK does. Returns NaN for any other text.
+   */
+  static double parseShort(byte[] a, int off, int len) {
+    int end = off + len;
+    int start = len > 0 && a[off] == '-' ? off + 1 : off;
+    int point = -1;
+    long unscaled = 0;
+    if (start == end || len > Type.MAX_PRECISION) {
+      return Double.NaN;
+    }
+    for (int i = start; i < end; i++) {
+      if (a[i] >= '0' && a[i] <= '9') {
+        unscaled = 10 * unscaled + a[i] - '0';
+      } else if (a[i] == '.' && point < 0 && i > start) {
+        point = i;
+      } else {
+        return Double.NaN;
+      }
+    }
+    double value =
+        isExactAsDouble(unscaled)
+            ? toDouble(unscaled, point < 0 ? 0 : end - point - 1)
+            : Double.NaN;
+    return start > off ? -value : value;
+  }
+
   /** Whether an integer is in the range in which a double holds all integers. */
   public static boolean isExactAsDouble(long value) {
     return value >= -(1L << 53) && value <= 1L << 53;

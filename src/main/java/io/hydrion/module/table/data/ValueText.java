@@ -81,6 +81,10 @@ public final class ValueText {
 
   static double parseDouble(Type type, byte[] a, int off, int len) {
     checkLength(type, a, off, len);
+    double plain = type.kind() == Type.Kind.F32 ? Double.NaN : Decimals.parseShort(a, off, len);
+    if (!Double.isNaN(plain)) {
+      return plain;
+    }
     String text = Bytes.string(a, off, len);
     switch (Bytes.lower(text)) {
       case "nan" -> {

@@ -152,7 +152,7 @@ final class KeyScan {
       if (!source.includes(key)) {
         return;
       }
-      List<byte[]> row = new ArrayList<>();
+      List<byte[]> row = new ArrayList<>(1 + 2 * Math.clamp(fields.size(), 1, 16));
       row.add(copy(key.keyBytes(), key.keyOffset(), key.keyLength()));
       addWork(key.isCold() ? KeyWalk.DISK_READ : 0);
       if (source == Source.KEYS) {
@@ -252,9 +252,9 @@ final class KeyScan {
     private byte[] copy(ByteBuffer a, int off, int len) {
       addWork(1 + len / KeyWalk.BYTES_PER_UNIT);
       reserve((long) VALUE_BYTES + len);
-      return len < RESERVED_AHEAD
-          ? Buffers.copy(a, off, len)
-          : Heap.allocate(len, () -> Buffers.copy(a, off, len));
+      byte[] copy = len < RESERVED_AHEAD ? new byte[len] : Heap.newBytes(len);
+      Buffers.copy(a, off, copy, 0, len);
+      return copy;
     }
 
     private byte[] copy(byte[] a, int off, int len) {
