@@ -7,7 +7,6 @@ import io.hydrion.module.table.sql.text.SqlLexer;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
-import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Stream;
 
@@ -64,8 +63,7 @@ record CopyFormat(
 
   private static CopyFormat of(Map<String, String> options) {
     option(options, "encoding", "utf8", "utf-?8");
-    Kind kind =
-        Kind.valueOf(option(options, "format", "text", "text|csv|binary").toUpperCase(Locale.ROOT));
+    Kind kind = Kind.valueOf(Bytes.upper(option(options, "format", "text", "text|csv|binary")));
     boolean isCsv = kind == Kind.CSV;
     boolean hasHeader =
         option(options, "header", "off", "on|true|1|off|false|0").matches("(?i)on|true|1");

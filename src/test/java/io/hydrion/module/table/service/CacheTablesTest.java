@@ -188,12 +188,12 @@ class CacheTablesTest extends StoreServers {
     run(client, "DEL t");
     check(client, "TABLE.LOAD t FROM KEYS *", 3000L);
     assertThat(sql("SELECT DISTINCT type, idle FROM t")).isEqualTo("[[hash, 30]]");
-    run(client, "DEL t");
     String first = " IN ('1', '{s}2', '3', '{s}6', 'elsewhere')";
     assertThat(sql("SELECT sum(n) FROM hashes('*') AS h (n INT) WHERE __key" + first))
         .isEqualTo("[[12]]");
     assertThat(sql("SELECT count(*), min(idle) FROM keys('*') WHERE name" + first))
         .isEqualTo("[[4, 30]]");
+    run(client, "DEL t");
     assertThat(number(server, "s", "used_memory")).isLessThan(used + 10_000);
   }
 
