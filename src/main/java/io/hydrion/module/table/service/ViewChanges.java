@@ -56,7 +56,7 @@ record ViewChanges(TableService tables) {
     }
     switch (change) {
       case ViewChange.Create create when isKept(request, create) -> out.nil();
-      case ViewChange.Create create -> create(request, keys, create, options.newQuery(tables));
+      case ViewChange.Create create -> create(request, keys, create, options);
       case ViewChange.Drop drop when exists -> drop(request, out, drop);
       case ViewChange.Drop drop when drop.mayBeMissing() -> out.nil();
       case ViewChange.Drop drop ->
@@ -76,7 +76,8 @@ record ViewChanges(TableService tables) {
     commit(request, out, drop.name(), null, IfExists.REPLACE);
   }
 
-  private void create(Request request, int keys, ViewChange.Create create, Query query) {
+  private void create(Request request, int keys, ViewChange.Create create, TableStages options) {
+    Query query = options.newQuery(tables);
     String name = create.name();
     SqlScope scope = new SqlScope(tables.sources, request, create.query(), query);
     if (scope.reads(name)) {
@@ -98,7 +99,7 @@ record ViewChanges(TableService tables) {
           if (isTable.getAsBoolean()) {
             throw SqlState.DUPLICATE_TABLE.error("there is already a table '%s'", name);
           }
-          return scope.define(database, name, create.query(), scans);
+          return scope.define(database, name, create.query(), scans, options.parameters());
         },
         (again, to, view) -> {
           if (isKept(again, create)) {
