@@ -17,8 +17,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Tests SQL statements that unmodified Calcite would interpret differently from DuckDB (decision
- * 152).
+ * Tests SQL statements that unmodified Calcite would interpret differently from PostgreSQL and DuckDB (decision 152).
  */
 class DialectTest {
   private static final String TABLES =
@@ -46,13 +45,9 @@ class DialectTest {
             + " FROM t",
         "SELECT COUNT(DISTINCT (x, y)) FROM (VALUES ('a,', ''), ('a', ','), ('', NULL), (NULL, ''))"
             + " v(x, y)",
-        "SELECT FORMAT('{{{}}} {:5}|{:5}|{:>3}|{:<4d}|{:+05d}', a, a, 'x', 'y', b, b) FROM t",
-        "SELECT FORMAT('{1} {0:.2f} {2:,} {3:x} {4}', 1 / 3, TRUE, -1234567, -255, DATE"
-            + " '2026-01-02')",
         "SELECT PRINTF('%% %5s|%-5s|%.1s|%03d|%+d|%X|%,d', 'a', 'b', 'cd', -a, b, -255, 1000) FROM"
             + " t",
-        "SELECT PRINTF('%f %8.2f %.1e %g', 1.5, -2 / 3, 12345.6, 0.25), PRINTF('%2$s', 1, 'a'),"
-            + " FORMAT('{}', NULL)",
+        "SELECT PRINTF('%f %8.2f %.1e %g', 1.5, -2.0 / 3, 12345.6, 0.25), PRINTF('%2$s', 1, 'a')",
         "SELECT COUNT(*) FROM t, t s RIGHT JOIN u ON s.a = u.a",
         "SELECT COUNT(*) FROM t, t s JOIN t r ON r.a = s.a FULL JOIN u ON s.a = u.a, u v",
         "SELECT * FROM (SELECT 2 AS c) v, t NATURAL JOIN u",
@@ -151,9 +146,6 @@ class DialectTest {
           SELECT NOW() + INTERVAL '1' DECADE > needs a unit
           SELECT NOW() + INTERVAL '1.5' DAY > fraction
           SELECT NOW() + INTERVAL '1.55' SECOND(1) > precision
-          SELECT TIMESTAMP '2024-01-01 10:00:00+02' > offset
-          SELECT NOW() < '2024-01-01 10:00:00-00:30'::TIMESTAMP > offset
-          SELECT TRY_CAST('2024-01-01 10:00:00+02' AS TIMESTAMP) > offset
           SELECT (NOW(), NOW()) OVERLAPS (NOW(), NOW()) > OVERLAPS
           SELECT b'01' FROM t > alias
           SELECT E'\\xc3\\xa9' > escapes
@@ -171,7 +163,7 @@ class DialectTest {
           SELECT 1 FROM t USING SAMPLE 101% > constant size
           SELECT SUM(a) n FROM t WHERE n = 1 > Aggregate
           SELECT PRINTF('%d', 'a') > can't format
-          SELECT FORMAT('{} {}', 1) > has no value
+          SELECT FORMAT('%s %s', 1) > a value for each
           SELECT a BY b FROM t > BY
           SELECT a FROM t TABLESAMPLE SUBSTITUTE('a') > TABLESAMPLE
           SELECT * FROM t PIVOT (COUNT(*) FOR a IN (1, NULL)) > PIVOT
@@ -210,7 +202,7 @@ class DialectTest {
           SELECT STRFTIME(NOW(), '%Q') > no format %Q
           SELECT TO_CHAR(NOW(), 'DDth') > no pattern at 'th'
           SELECT TO_DATE('1', 'Q') > use STRPTIME
-          SELECT NOW() + INTERVAL 1 DAY * (a / 2) FROM t > whole number
+          SELECT NOW() + INTERVAL 1 DAY * (a / 2.0) FROM t > whole number
           SELECT TO_CHAR(NOW(), '%Y') > no pattern
           SELECT STRPTIME('2023-02-29', '%Y-%m-%d') > is not a time like
           SELECT TRY_STRPTIME('1', '%U') > format of STRPTIME
@@ -218,7 +210,6 @@ class DialectTest {
           SELECT TO_TIMESTAMP(1e18) > out of range
           SELECT REPEAT('ab', 9223372036854775807) > too long
           SELECT LPAD('a', 2000000000, 'b') > too long
-          SELECT LPAD('a', 2, '') > padded
           SELECT CHR(55296) > code of a character
           SELECT GCD(1.5, 3) > GCD takes
           SELECT LCM(9223372036854775807, 2) > out of range
@@ -245,15 +236,15 @@ class DialectTest {
       quoteCharacter = '`',
       textBlock =
           """
-          SELECT count(*), SUM(a)+1, MAX(b) m, t.b FROM t GROUP BY b > count(*)|SUM(a)+1|m|b
-          SELECT DISTINCT (a + 1) /* c */  * 2, a::TEXT, a IS DISTINCT FROM 1 FROM t > (a + 1) * 2|a::TEXT|a IS DISTINCT FROM 1
-          SELECT 'a', 'A', 1, 1, 2 AS "1_2" > 'a'|'A'_2|1|1_3|1_2
-          SELECT * FROM (SELECT -a, * FROM u) UNION SELECT 1, 2, 3 > -a|a|c
-          SELECT DISTINCT ON (a, b) COALESCE(a, b) FROM t > COALESCE(a, b)
+          SELECT count(*), SUM(a)+1, MAX(b) m, t.b FROM t GROUP BY b > count|?column?|m|b
+          SELECT DISTINCT (a + 1) /* c */  * 2, a::TEXT, a IS DISTINCT FROM 1 FROM t > ?column?|a|?column?
+          SELECT 'a', 'A', 1, 1, 2 AS "1_2" > ?column?|?column?|?column?|?column?|1_2
+          SELECT * FROM (SELECT -a, * FROM u) UNION SELECT 1, 2, 3 > ?column?|a|c
+          SELECT DISTINCT ON (a, b) COALESCE(a, b) FROM t > coalesce
           SELECT i AS j FROM RANGE(1) r(i) > j
           SELECT * FROM RANGE(1), GENERATE_SERIES(1) g > range|g
           """)
-  void columns_areNamedAfterTheirExpressions(String sql, String names) {
+  void columns_areNamedAsInPostgreSql(String sql, String names) {
     assertThat(duck.execute(TABLES + sql).fields())
         .map(Field::name)
         .containsExactly(names.split("\\|", -1));

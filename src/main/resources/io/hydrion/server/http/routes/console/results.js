@@ -6,12 +6,12 @@ import {html, Icon} from './ui.js';
 
 const CELL_BYTES = 1000;
 
-export const isNumber = type => /^(I\d|F\d|DECIMAL)/.test(type);
+export const isNumber = type => /^(I\d|F\d|DECIMAL|NUMERIC)/.test(type);
 
 /** The columns of a Table for the reply to a query. A cell's tooltip has what is rounded or cut off. */
 export const gridColumns = (names, types, rows) => names.map((name, at) => {
   const type = types[at];
-  const show = /^(F\d|DECIMAL)/.test(type) ? rounder(rows.map(row => row[at])) : type === 'BOOL' ? cell => String(!!cell) : cell => preview(cell, CELL_BYTES);
+  const show = /^(F\d|DECIMAL|NUMERIC)/.test(type) ? rounder(rows.map(row => row[at])) : type === 'BOOL' ? cell => String(!!cell) : cell => preview(cell, CELL_BYTES);
   return {
     title: html`${escaped(name)} <small>${type}</small>`,
     kind: isNumber(type) ? 'number' : 'line',

@@ -71,7 +71,7 @@ function Plot({names, types, rows}) {
   }
   const isTime = /^(DATE|TIMESTAMP)/.test(types[0]);
   if (isTime || isNumber(types[0])) {
-    const xOf = ([cell]) => number(isTime ? Date.parse(cell?.length === 10 ? `${cell} 00:00` : cell) : cell);
+    const xOf = ([cell]) => number(isTime ? Date.parse(cell?.length === 10 ? `${cell} 00:00` : cell?.replace(/[+-]\d\d$/, '$&:00')) : cell);
     const points = rows.filter(row => xOf(row) !== null).sort((a, b) => xOf(a) - xOf(b));
     return html`<${Chart} height=${300} x=${points.map(xOf)} format=${compact} formatX=${isTime ? undefined : count}
       series=${measures.map(at => ({name: escaped(names[at]), values: points.map(row => number(row[at]))}))} />`;
