@@ -1,4 +1,6 @@
 package io.hydrion.module.table.sql;
+import java.sql.SQLException;
+import java.io.IOException;
 import io.hydrion.testing.TestPorts;
 import java.util.stream.Stream;
 import io.hydrion.module.table.data.PostgresType;

@@ -1,4 +1,6 @@
 package io.hydrion.module.table.sql;
+import java.sql.SQLException;
+import java.io.IOException;
 import org.junit.jupiter.api.Test;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,4 +1,5 @@
 package io.hydrion.module.table.sql;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.sql.SQLException;
 import org.junit.jupiter.api.AfterAll;
