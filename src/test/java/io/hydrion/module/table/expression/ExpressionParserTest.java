@@ -71,7 +71,7 @@ class ExpressionParserTest {
         "LENGTH(word) | 4",
         "CONCAT(word, '''s ', n) | Grün's 7",
         "day >= '2024-01-31' | true",
-        "ADD_MONTHS(day, 1) | 2024-02-29",
+        "day + INTERVAL '1 month' | 2024-02-29 00:00:00",
         "day - DATE '2024-01-01' | 30",
         "CASE WHEN n < 5 THEN 'low' WHEN n < 10 THEN 'mid' ELSE 'high' END | mid",
         "CASE WHEN n < 5 THEN 1 END | NULL",
@@ -79,8 +79,12 @@ class ExpressionParserTest {
         "CAST(price AS I32) | 13",
         "CAST('3.14159' AS DECIMAL(4, 2)) | 3.14",
         "ROUND(2.675, 2) | 2.68",
-        "1e3 | 1000.0",
-        "n / 0 | NULL",
+        "1e3 | 1000",
+        "n / 2 | 3",
+        "word ILIKE 'gR%' | true",
+        "price::INT | 13",
+        "NULLIF(n, 7) | NULL",
+        "EXTRACT(MONTH FROM day + INTERVAL '1 day') | 2",
         "\"word\" = word | true",
       })
   void expression_hasItsValue(String text, String expected) {

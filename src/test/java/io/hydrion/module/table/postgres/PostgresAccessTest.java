@@ -108,10 +108,10 @@ class PostgresAccessTest extends PostgresFixture {
             "options",
             "-c application_name=a\\ b",
             "");
-        assertThat(client.answers()).isEqualTo("v R0 N ZI");
+        assertThat(client.answers()).isEqualTo("v R0 ZI");
         assertThat(client.settings)
             .containsEntry("application_name", "a b")
-            .containsEntry("TimeZone", "UTC");
+            .containsEntry("TimeZone", "Asia/Tokyo");
         assertThat(client.query("CREATE TABLE t (n int)")).isEqualTo("<CREATE TABLE> ZI");
       }
     }

@@ -14,6 +14,7 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.sql.Timestamp;
+import java.time.LocalDateTime;
 import java.util.Calendar;
 import java.util.List;
 import java.util.Locale;
@@ -85,7 +86,7 @@ class PostgresClientsTest extends PostgresFixture {
       db.createStatement()
           .execute(
               "CREATE TABLE items (n int, b boolean, l bigint, f real, d double precision, m"
-                  + " numeric(18,3), dt date, ts timestamp, s text, y bytea)");
+                  + " numeric(18,3), dt date, ts timestamptz, s text, y bytea)");
       PreparedStatement insert =
           db.prepareStatement("INSERT INTO items VALUES (?" + ", ?".repeat(9) + ")");
       for (Object[] row : rows) {
@@ -113,6 +114,30 @@ class PostgresClientsTest extends PostgresFixture {
         }
       }
       assertThat(result.next()).isFalse();
+    }
+  }
+
+  /** Hibernate writes a LocalDateTime as a Timestamp, which the driver sends with the JVM's offset. */
+  @ParameterizedTest
+  @ValueSource(strings = {"prepareThreshold=0", "prepareThreshold=-1", "preferQueryMode=simple"})
+  void jdbc_inTokyo_keepsALocalTime(String options) throws SQLException {
+    LocalDateTime local = LocalDateTime.of(2026, 1, 5, 0, 30);
+    TimeZone tokyo = TimeZone.getTimeZone("Asia/Tokyo");
+    Calendar calendar = Calendar.getInstance(tokyo, Locale.ROOT);
+    Timestamp instant = Timestamp.from(local.atZone(tokyo.toZoneId()).toInstant());
+    try (Connection db = jdbc(options); Statement statement = db.createStatement()) {
+      statement.execute("SET TIME ZONE 'Asia/Tokyo'");
+      statement.execute("CREATE TABLE t (a timestamp, b timestamp)");
+      PreparedStatement insert = db.prepareStatement("INSERT INTO t VALUES (?, ?)");
+      insert.setObject(1, local);
+      insert.setTimestamp(2, instant, calendar);
+      insert.execute();
+      ResultSet row = db.prepareStatement("SELECT a, b FROM t").executeQuery();
+      row.next();
+      for (int column = 1; column <= 2; column++) {
+        assertThat(row.getObject(column, LocalDateTime.class)).isEqualTo(local);
+        assertThat(row.getTimestamp(column, calendar)).isEqualTo(instant);
+      }
     }
   }
 

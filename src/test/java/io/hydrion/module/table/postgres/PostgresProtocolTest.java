@@ -124,7 +124,11 @@ class PostgresProtocolTest extends PostgresFixture {
 
   @Test
   void settings_acceptOnlyWhatIsTrue() throws IOException {
-    check("SET TIME ZONE 'Europe/Rome'", "E0A000 ZI");
+    check("SET TIME ZONE 'Europe/Atlantis'", "E22023 ZI");
+    check("SET DateStyle = German", "E22023 ZI");
+    check("SET TIME ZONE INTERVAL '+00:00' HOUR TO MINUTE; SHOW TimeZone", "<SET> T [<+00>-00] <SHOW> ZI");
+    check("SELECT set_config('TimeZone', 'europe/rome', false)", "T [Europe/Rome] <SELECT 1> ZI");
+    assertThat(client.settings).containsEntry("TimeZone", "Europe/Rome");
     check("SET client_encoding = LATIN1", "E0A000 ZI");
     check("SET ROLE reader", "E0A000 ZI");
     check("SET nothing = 1", "E42704 ZI");
@@ -133,7 +137,7 @@ class PostgresProtocolTest extends PostgresFixture {
         .endsWith("<RESET> ZI");
     check(
         "SET timezone TO 'Etc/UTC'; SET search_path = \"$user\", public; SHOW TimeZone",
-        "<SET> <SET> T [UTC] <SHOW> ZI");
+        "<SET> <SET> T [Etc/UTC] <SHOW> ZI");
     client.query(
         "SET application_name = 'my app'; BEGIN; SET application_name = b; ROLLBACK; BEGIN; SET"
             + " LOCAL application_name = c; COMMIT");
@@ -190,6 +194,15 @@ class PostgresProtocolTest extends PostgresFixture {
     assertThat(copy("03/04/2026\n")).isEqualTo("<COPY 1> ZI");
     assertThat(copy("2026-05-06\n")).isEqualTo("<COPY 1> ZI");
     check("COPY t TO STDOUT", "H <2026-03-04\n> <2026-05-06\n> c <COPY 2> ZI");
+  }
+
+  @Test
+  void copy_obeysTheDateStyleAndTheTimeZone() throws IOException {
+    check("CREATE OR REPLACE TABLE t (d date, ts timestamp, tz timestamptz)", "<CREATE TABLE> ZI");
+    check("SET DateStyle = 'ISO, DMY'; SET TIME ZONE 'Asia/Tokyo'", "<SET> <SET> ZI");
+    assertThat(copy("03/04/2026,03/04/2026 00:30+02,03/04/2026 00:30\n")).isEqualTo("<COPY 1> ZI");
+    check("SET TIME ZONE 'Europe/Berlin'; COPY t TO STDOUT CSV",
+        "<SET> H <2026-04-03,2026-04-03 00:30:00,2026-04-02 17:30:00+02\n> c <COPY 1> ZI");
   }
 
   @Test
