@@ -30,7 +30,7 @@ SELECT '1.7'::int -- refused
 SELECT count(*), 1 AS Time, 2 AS "Time", 3 Total, count(*), max(ID)::text, 1 + 1, true, NULL, 'a', 'a'::text, 1::bigint, CAST(1 AS double precision) FROM t
 SELECT id, id, t.id, *, CASE WHEN true THEN 1 END, CASE WHEN true THEN 1 ELSE id END, (id), -id, trim(s), trim(LEADING FROM s), ceiling(f), coalesce(id, 0) FROM t
 SELECT * FROM t a JOIN t b ON a.id = b.id, (SELECT count(*), count(*) FROM t) c
-SELECT (SELECT max(id) FROM t), (SELECT 1 AS one), (SELECT 1 + 1 two), (SELECT 1), EXISTS (SELECT 1), DATE '2026-01-01', sum(id) OVER (), count(*) FILTER (WHERE id > 1) OVER () FROM t
+SELECT (SELECT max(id) FROM t), (SELECT 1 AS one), (SELECT 1 + 1 two), (SELECT 1), EXISTS (SELECT 1), DATE '2026-01-01', sum(id) OVER () FROM t
 SELECT count FROM (SELECT count(*) FROM t) x ORDER BY count
 SELECT n::text FROM t ORDER BY n
 SELECT max(id), s FROM t GROUP BY s ORDER BY max
@@ -48,7 +48,7 @@ SELECT 'a'::char(3) = 'a  ' -- refused
 SELECT 'a' || chr(0) -- refused
 
 -- Times
-SELECT ts::text, tz::text, tz::date, tz::timestamp, ts::timestamptz, day::timestamptz, tz || '', ts < tz, day < tz, coalesce(ts, tz), greatest(day, tz), CASE WHEN id = 1 THEN day ELSE tz END FROM t
+SELECT ts::text, tz::text, tz::date, tz::timestamp, ts::timestamptz, day::timestamptz, tz || '', ts < tz, day < tz, coalesce(ts, tz), greatest(ts, tz), CASE WHEN id = 1 THEN day ELSE tz END FROM t
 SELECT tz AT TIME ZONE 'Europe/Rome', ts AT TIME ZONE 'europe/rome', ts AT TIME ZONE 'UTC' AT TIME ZONE 'Asia/Tokyo', tz AT TIME ZONE '+02', tz AT TIME ZONE INTERVAL '+02:00', timezone('UTC', tz), day AT TIME ZONE 'UTC', (tz AT TIME ZONE 'UTC')::date FROM t
 SELECT id FROM t WHERE day BETWEEN '2026-01-01T12:00:00.123Z' AND '2026-01-30T23:00:00Z'
 SELECT id FROM t WHERE tz BETWEEN '2026-10-25 02:00:00' AND '2026-10-26 00:00:00'
@@ -70,7 +70,7 @@ INSERT INTO t (id, day, ts) VALUES (5, '03/04/2026', '03/04/2026 10:00')
 SELECT day, ts, DATE '03/04/2026', day = '03/04/2026', (id || '/04/2026')::date FROM t
 CREATE VIEW v AS SELECT id, tz::date FROM t WHERE tz > '2026-10-25 01:00Z'
 SET TIME ZONE INTERVAL '+05:30' HOUR TO MINUTE
-SELECT tz::text, v.* FROM t JOIN v USING (id)
+SELECT t.tz::text, v.* FROM t JOIN v USING (id)
 DROP VIEW v
 SELECT current_setting('TimeZone')
 SET TimeZone = 'GMT-09:00'

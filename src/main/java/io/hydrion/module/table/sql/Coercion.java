@@ -8,6 +8,8 @@ import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.rel.type.RelDataTypeFactory;
 import org.apache.calcite.sql.SqlCallBinding;
 import org.apache.calcite.sql.SqlCharStringLiteral;
+import org.apache.calcite.sql.SqlLiteral;
+import org.apache.calcite.sql.SqlNumericLiteral;
 import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlNodeList;
 import org.apache.calcite.sql.fun.SqlCase;
@@ -62,6 +64,21 @@ final class Coercion extends TypeCoercionImpl {
     }
     coerceOperandType(call.getScope(), choice, choice.operandCount() - 1, type);
     return true;
+  }
+
+  /** As in PostgreSQL, several constants after IN take the type of a REAL, though one does not. */
+  @Override
+  public boolean inOperationCoercion(SqlCallBinding call) {
+    if (call.operand(1) instanceof SqlNodeList list
+        && call.getOperandType(0).getSqlTypeName() == SqlTypeName.REAL
+        && list.stream().filter(SqlLiteral.class::isInstance).count() > 1) {
+      for (int i = 0; i < list.size(); i++) {
+        if (list.get(i) instanceof SqlNumericLiteral number) {
+          list.set(i, Operators.cast(number, Type.F32, number.getParserPosition()));
+        }
+      }
+    }
+    return super.inOperationCoercion(call);
   }
 
   /**

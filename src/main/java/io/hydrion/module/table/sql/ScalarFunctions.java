@@ -126,7 +126,7 @@ final class ScalarFunctions {
     add(
         SqlBasicFunction.create("OCTET_LENGTH", ReturnTypes.INTEGER_NULLABLE, OperandTypes.STRING),
         ScalarFunctions::bytes);
-    add(SqlLibraryOperators.CONCAT_FUNCTION_WITH_NULL, printed(call(Function.CONCAT)));
+    add(part("CONCAT", OperandTypes.ONE_OR_MORE), printed(call(Function.CONCAT)));
     add(SqlLibraryOperators.STARTS_WITH, call(Function.STARTS_WITH));
     add(SqlLibraryOperators.ENDS_WITH, call(Function.ENDS_WITH));
     add(part("LEFT", OperandTypes.STRING_INTEGER), call(Function.LEFT));

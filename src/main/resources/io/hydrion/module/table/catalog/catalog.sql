@@ -210,7 +210,8 @@ VIEW information_schema.character_sets AS SELECT 'UTF8' character_set_name,
 
 FUNCTION yes_or_no(bool) text AS CASE WHEN $1 THEN 'YES' ELSE 'NO' END;
 FUNCTION _pg_char_max_length(oid, int4) int4 AS NULL;
-FUNCTION _pg_datetime_precision(oid, int4) int4 AS CASE $1 WHEN 1082 THEN 0 WHEN 1184 THEN 6 END;
+FUNCTION _pg_datetime_precision(oid, int4) int4 AS
+  CASE WHEN $1 = 1082 THEN 0 WHEN $1 IN (1114, 1184) THEN 6 END;
 FUNCTION _pg_numeric_precision(oid, int4) int4 AS CASE $1 WHEN 23 THEN 32 WHEN 20 THEN 64
   WHEN 700 THEN 24 WHEN 701 THEN 53 WHEN 1700 THEN ($2 - 4) >> 16 END;
 FUNCTION _pg_numeric_precision_radix(oid, int4) int4 AS
@@ -277,9 +278,9 @@ FUNCTION to_regclass(text) regclass AS (SELECT oid FROM parse_ident($1) parts, h
 FUNCTION regclassout(oid) text AS
   coalesce((SELECT quote_ident(name) FROM hydrion.classes WHERE oid = $1), $1::text);
 FUNCTION to_regtype(text) regtype AS (SELECT oid FROM hydrion.types,
-    regexp_replace(regexp_replace(lower($1), '^char\b', 'character'),
+    regexp_replace(regexp_replace(lower($1), '^char($|\W)', 'character\1'),
       '^"?pg_catalog"?\.|"|\(.*\)', '', 'g') wanted
-  WHERE regexp_replace(wanted, '^int\b', 'integer') IN (name, sql_name)
+  WHERE regexp_replace(wanted, '^int($|\W)', 'integer\1') IN (name, sql_name)
     OR name = '_' || replace(wanted, '[]', '') AND wanted LIKE '%[]');
 FUNCTION regtypeout(oid) text AS format_type($1, NULL);
 FUNCTION to_regnamespace(text) regnamespace AS

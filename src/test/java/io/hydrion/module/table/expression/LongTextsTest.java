@@ -44,7 +44,7 @@ class LongTextsTest {
         "s LIKE '%x_y'",
         "s < s",
         "STRPOS(s, 'y')",
-        "REGEXP_MATCHES(s, 'y')"
+        "REGEXP_LIKE(s, 'y')"
       })
   @Integration
   void functions_stopWithinABatch(String expression) {

@@ -447,7 +447,7 @@ class GpuEngineTest {
         "SPLIT_PART(s, '-', 2)",
         "POSITION('1' IN s) + STRLEN(s)",
         "REGEXP_REPLACE(s, '(1+)', '<\\1>', 'g')",
-        "REGEXP_MATCHES(s, '^1') OR s LIKE RIGHT(s, 1) || '%'",
+        "REGEXP_LIKE(s, '^1') OR s LIKE RIGHT(s, 1) || '%'",
         "TRY_CAST(RIGHT(s, 2) AS INT)",
         "TRY_CAST(k AS DECIMAL(2, 1))",
         "born + INTERVAL '1 month 2 hours'",

@@ -73,7 +73,7 @@ class SqlChangesTest extends StoreServers {
   void constants_keepTheirDigits() {
     sql("t", "INSERT INTO t VALUES (-9223372036854775808, 1.50), (9007199254740993, 1e1)");
     assertThat(sql("t", "SELECT * FROM t WHERE id NOT IN (1, 2) ORDER BY id"))
-        .isEqualTo("[[-9223372036854775808, 1.50], [9007199254740993, 10.0]]");
+        .isEqualTo("[[-9223372036854775808, 1.50], [9007199254740993, 10]]");
   }
 
   @Test
@@ -116,7 +116,8 @@ class SqlChangesTest extends StoreServers {
       {"INSERT INTO t SELECT 1", "a row has 2 values, not 1"},
       {"INSERT INTO t\n SELECT 1, x", "line 2, column 12"},
       {"INSERT INTO t DELETE FROM t", "only queries"},
-      {"UPDATE t SET id = 1 / (id - 2)", "can't be NULL"},
+      {"UPDATE t SET id = 1 / (id - 2)", "division by zero"},
+{"UPDATE t SET id = NULLIF(id, 2)", "can't be NULL"},
       {"UPDATE t SET x = 1", "there is no column 'x'"},
       {"UPDATE t SET id = x", "-ERR Column 'x' not found"},
       {"UPDATE t SET id = SUM(id)", "not being grouped"},

@@ -98,23 +98,23 @@ class SqlDriversTest extends StoreServers {
         SELECT s = ANY($1), 'b",' = ANY($1::text[]), 'NULL' = ANY($1), 'b' = ANY($1) FROM t @ PARAMS 1 {a,"b\\",","NULL"} => [[1, 1, 1, 0]]
         DELETE FROM t WHERE i = ANY(ARRAY[5, 6]) OR i = ANY($1) @ PARAMS 1 {7} => 0
         SELECT 1 = ANY('{{1}}') => 22P02
-        SELECT n::numeric, ROUND((1 / 3)::numeric, 5), CAST('0.12345' AS numeric) + 1, $1::NUMERIC, n::decimal, n = '1.23456'::numeric, TRY_CAST('x' AS numeric) FROM t @ PARAMS 1 0.00001 => [[1.23456, 0.33333, 1.12345, 0.00001, 1.235, 1, null]]
+        SELECT n::numeric, ROUND((1.0 / 3)::numeric, 5), CAST('0.12345' AS numeric) + 1, $1::NUMERIC, n::decimal, n = '1.23456'::numeric, TRY_CAST('x' AS numeric) FROM t @ PARAMS 1 0.00001 => [[1.23456, 0.33333, 1.12345, 0.00001, 1.23456, 1, null]]
         SELECT length('\\xff00'::bytea), octet_length('ab'), '\\xff'::bytea <> 'a' => [[2, 2, 1]]
         SELECT time_bucket('7200.000s', t.at AT TIME ZONE 'utc') FROM t => [[2026-01-02 00:00:00]]
-        SELECT now() AT TIME ZONE 'Asia/Tokyo' => 0A000
+        SELECT t.at AT TIME ZONE 'Asia/Tokyo' FROM t => [[2026-01-02 10:00:00]]
         ALTER TABLE t ADD x INT => 0A000
         SELECT printf(repeat('%1$.0s', 101), 'a') => 22000
-        SELECT ROUND(f::numeric, 2), ROUND(CAST(f AS numeric)), ROUND((1 / 3)::numeric, 8) FROM t => [[0.50, 1, 0.33333333]]
-        SELECT s LIKE 'a\\_' FROM t => 0A000
-        SELECT s NOT ILIKE '%' || $1 FROM t @ PARAMS 1 \\% => 0A000
+        SELECT ROUND(f::numeric, 2), ROUND(CAST(f AS numeric)), ROUND((1.0 / 3)::numeric, 8) FROM t => [[0.50, 1, 0.33333333]]
+        SELECT s || '_' LIKE 'a\\_', s || 'b' LIKE 'a\\_' FROM t => [[1, 0]]
+        SELECT s NOT ILIKE '%' || $1 FROM t @ PARAMS 1 \\% => [[1]]
         SELECT 'a_' LIKE 'a\\_' ESCAPE '\\', 'a\\b' LIKE 'a\\_' ESCAPE '', 'a\\' LIKE 'a\\' ESCAPE '' => [[1, 1, 1]]
         CREATE OR REPLACE TABLE t (n numeric) => 0A000
         SELECT substring('a12' from '2') => 0A000
-        SELECT at - $1 * INTERVAL '1 second' FROM t @ PARAMS 1 60 => [[2026-01-02 00:59:00]]
+        SELECT at - $1 * INTERVAL '1 second' FROM t @ PARAMS 1 60 => [[2026-01-02 00:59:00+00]]
         selec 1 => 42601
         SELECT $1 @ PARAMS 1 9223372036854775808 TYPES DECIMAL => 22003
         SELECT '12345678901234567890.12'::numeric => 22003
-        SELECT format('%s', 1) => 22000
+        SELECT format('%d', 1) => 22000
         """);
   }
 
@@ -136,10 +136,10 @@ class SqlDriversTest extends StoreServers {
         """
         SELECT i, ROUND(f, $3) r FROM t WHERE $1 IS NULL OR d = $1 LIMIT $2 @ PARAMS 3 - - - NULLS 3 1 2 3 DESCRIBE => [[i, r], [I32, F64], [DATE, I64, I32]]
         SELECT $1 a, $2 b @ PARAMS 2 - - TYPES F64 ANY NULLS 2 1 2 DESCRIBE => [[a, b], [F64, TEXT], [F64, TEXT]]
-        SELECT i, i, 1, s AS i FROM t @ DESCRIBE => [[i, i0, 1, i1], [I32, I32, I64, TEXT], []]
+        SELECT i, i, 1, s AS i FROM t @ DESCRIBE => [[i, i, ?column?, i], [I32, I32, I32, TEXT], []]
         INSERT INTO t (b, i) VALUES ($2, 1 + $1) @ PARAMS 2 - - NULLS 2 1 2 DESCRIBE => [[], [], [I32, BYTES]]
-        UPDATE t SET at = $1 WHERE ok = $2 @ PARAMS 2 - - NULLS 2 1 2 DESCRIBE => [[], [], [TIMESTAMP, BOOL]]
-        SELECT date_trunc($1, d) x, string_agg(s, $2) y, quantile_cont(f, $3) z FROM t GROUP BY 1 @ PARAMS 3 - - - NULLS 3 1 2 3 DESCRIBE => [[x, y, z], [TIMESTAMP, TEXT, F64], [TEXT, TEXT, F64]]
+        UPDATE t SET at = $1 WHERE ok = $2 @ PARAMS 2 - - NULLS 2 1 2 DESCRIBE => [[], [], [TIMESTAMPTZ, BOOL]]
+        SELECT date_trunc($1, d) x, string_agg(s, $2) y, quantile_cont(f, $3) z FROM t GROUP BY 1 @ PARAMS 3 - - - NULLS 3 1 2 3 DESCRIBE => [[x, y, z], [TIMESTAMPTZ, TEXT, F64], [TEXT, TEXT, F64]]
         SELECT $1::numeric(2,2) x, $2::date y @ PARAMS 2 - - TYPES DECIMAL TEXT NULLS 2 1 2 DESCRIBE => [[x, y], [DECIMAL(2,2), DATE], [DECIMAL(18,0), TEXT]]
         DELETE FROM t @ DESCRIBE => [[], [], []]
         DROP TABLE t @ DESCRIBE => [[], [], []]
@@ -160,13 +160,13 @@ class SqlDriversTest extends StoreServers {
         SELECT i FROM t WHERE at = ('2026-01-02 -01') => [[1]]
         SELECT i FROM t WHERE at = '2026-01-02T02:00:00+01:00'::timestamptz AND at = TIMESTAMP WITH TIME ZONE '2026-01-02 00:00-01' AND at = CAST(at AS timestamp without time zone) => [[1]]
         SELECT floor(extract(epoch from at)/300)*300 AS "time" FROM t WHERE at BETWEEN '2026-01-02T00:59:59.5Z' AND '2026-01-02T03:00:00+02:00' GROUP BY 1 ORDER BY 1 => [[1767315600]]
-        SELECT to_timestamp(0) + interval '5 minutes', stream, version, position, time, type, data, value, index FROM (VALUES (1, 2, 3, 4, 5, 6, 7, 8)) v (stream, version, position, time, type, data, value, index) => [[1970-01-01 00:05:00, 1, 2, 3, 4, 5, 6, 7, 8]]
+        SELECT to_timestamp(0) + interval '5 minutes', stream, version, position, time, type, data, value, index FROM (VALUES (1, 2, 3, 4, 5, 6, 7, 8)) v (stream, version, position, time, type, data, value, index) => [[1970-01-01 00:05:00+00, 1, 2, 3, 4, 5, 6, 7, 8]]
         SELECT TO_TIMESTAMP('2026-03-01 13:04:05.250000', 'YYYY-MM-DD HH24:MI:SS.US') = TIMESTAMP '2026-03-01 13:04:05.25', TO_DATE('01/03/2026', 'dd/mm/yyyy') => [[1, 2026-03-01]]
-        SELECT at + INTERVAL '5 minutes' * FLOOR(i * 12 / 5) FROM t => [[2026-01-02 01:10:00]]
+        SELECT at + INTERVAL '5 minutes' * FLOOR(i * 12 / 5) FROM t => [[2026-01-02 01:10:00+00]]
         CREATE INDEX ix_t_i ON public.t (i) => OK
         TRUNCATE TABLE t => 1
         INSERT INTO t VALUES ( -1, E'a\\'', '\\x42'::bytea, NULL::numeric, '-Infinity'::float, ('2026-01-02 -08'), '2026-01-02T03:00:00+02:00'::timestamptz, ('FALSE'::boolean)) => 1
-        SELECT * FROM t => [[-1, a', B, null, -inf, 2026-01-02, 2026-01-02 01:00:00, 0]]
+        SELECT * FROM t => [[-1, a', B, null, -inf, 2026-01-02, 2026-01-02 01:00:00+00, 0]]
         """);
   }
 

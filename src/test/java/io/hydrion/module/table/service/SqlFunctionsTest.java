@@ -46,7 +46,7 @@ class SqlFunctionsTest extends CommandTest {
         "SELECT NOW(), CURRENT_TIMESTAMP, CURRENT_DATE, COUNT(*) FROM t WHERE seen > NOW() -"
             + " INTERVAL '36 hours'";
     for (long recent : new long[] {2, 2, 0}) {
-      assertThat(sql(statement)).isEqualTo(list(now(), now(), now().substring(0, 10), recent));
+      assertThat(sql(statement)).isEqualTo(list(now() + "+00", now() + "+00", now().substring(0, 10), recent));
       clock.advanceMillis(Times.DAY_MICROS / 1000 + 7);
     }
   }
@@ -59,7 +59,7 @@ class SqlFunctionsTest extends CommandTest {
       assertThat(sql("UPDATE t SET s = NOW()::TEXT WHERE NOW() - seen < INTERVAL 1 HOUR"))
           .isEqualTo(1L);
       assertThat(sql("SELECT s, seen, NOW() FROM t WHERE id = " + id))
-          .isEqualTo(list(now(), now(), now()));
+          .isEqualTo(list(now() + "+00", now(), now() + "+00"));
     }
     assertThat(sql("DELETE FROM t WHERE seen < NOW() - '36 hours'::INTERVAL")).isEqualTo(3L);
   }
@@ -70,7 +70,7 @@ class SqlFunctionsTest extends CommandTest {
         .isEqualTo(list("a-b+c-d", 2L));
     assertThat(
             sql(
-                "SELECT SPLIT_PART(s, ?, ?) FROM t WHERE REGEXP_MATCHES(s, ?) AND s LIKE ?",
+                "SELECT SPLIT_PART(s, ?, ?) FROM t WHERE REGEXP_LIKE(s, ?) AND s LIKE ?",
                 "-",
                 "2",
                 "^c",
@@ -119,7 +119,7 @@ class SqlFunctionsTest extends CommandTest {
   void query_needsNoTable() {
     for (String command : List.of("TABLE.SQL", "TABLE.SQL_RO", "TABLE.SQL")) {
       assertThat(run(command, "0", "SELECT 1 + 1"))
-          .isEqualTo(list(list("1 + 1"), list("I64"), list(list(2L))));
+          .isEqualTo(list(list("?column?"), list("I32"), list(list(2L))));
     }
     String series = "SELECT n, n * n, '" + "x".repeat(200) + "' FROM RANGE(?) n";
     assertThat(run("TABLE.SQL", "0", "INTO", "squares", series, "PARAMS", "1", "70000"))
@@ -137,7 +137,7 @@ class SqlFunctionsTest extends CommandTest {
   void describeAndExplain_giveRows() {
     assertThat(sql("DESCRIBE \"t\";")).isEqualTo(list("id", "I64", "NO"));
     assertThat(sql("desc SELECT MAX(seen) FROM t"))
-        .isEqualTo(list("MAX(seen)", "TIMESTAMP", "YES"));
+        .isEqualTo(list("max", "TIMESTAMP", "YES"));
     assertThat(sql("DESCRIBE u"))
         .isEqualTo("-ERR 'u' is not among the keys of the query (SQLSTATE 42P01)");
     assertThat(sql("EXPLAIN SELECT * FROM t WHERE id = ?", "2"))
@@ -186,7 +186,7 @@ class SqlFunctionsTest extends CommandTest {
   @Test
   @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
   void regularExpressions_thatWouldHarmTheLibrary_areRefused() {
-    String statement = "SELECT REGEXP_MATCHES(s, ?) FROM t";
+    String statement = "SELECT REGEXP_LIKE(s, ?) FROM t";
     for (String large :
         List.of(
             "((a{1000}){1000}){1000}",

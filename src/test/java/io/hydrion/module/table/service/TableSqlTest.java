@@ -162,7 +162,7 @@ class TableSqlTest extends CommandTest {
     // The low bytes of these two characters are CR and LF.
     assertThatThrownBy(() -> client.call("TABLE.QUERY", "1", "städte", "FILTER", "\"čĊ+OK\" = 1"))
         .isInstanceOfSatisfying(
-            CommandException.class, e -> assertThat(e.reply()).endsWith("+OK' (SQLSTATE 42703)"));
+            CommandException.class, e -> assertThat(e.reply()).endsWith("+OK' not found in any table (SQLSTATE 42703)"));
   }
 
   @Test
@@ -205,8 +205,8 @@ class TableSqlTest extends CommandTest {
   }
 
   @Test
-  void timestamps_areConvertedToUtc() {
-    check("OK", "TABLE.CREATE t SCHEMA 1 at TIMESTAMP DICT NULL".split(" "));
+  void instants_areConvertedToUtc() {
+    check("OK", "TABLE.CREATE t SCHEMA 1 at TIMESTAMPTZ DICT NULL".split(" "));
     check(
         3L,
         "TABLE.INSERT",
@@ -217,14 +217,14 @@ class TableSqlTest extends CommandTest {
         "2024-01-01T00:00:00.000000+0000",
         "2023-12-31 19:00-05");
     assertThat(rows("TABLE.QUERY", "1", "t", "DISTINCT"))
-        .isEqualTo(list(list("2024-01-01 00:00:00")));
+        .isEqualTo(list(list("2024-01-01 00:00:00+00")));
   }
 
   @Test
   void stageThatDoublesAtEachLevel_isRefused() {
     String nested = "COALESCE(".repeat(35) + "id" + ",1)".repeat(35);
     check(
-        "-ERR the expression is too complex",
+        "-ERR the statement is too complex",
         "TABLE.QUERY",
         "1",
         "sales:24",
@@ -235,7 +235,7 @@ class TableSqlTest extends CommandTest {
 
   @Test
   void update_concatenatesAndCastsAsSqlDoes() {
-    check(1L, "TABLE.UPDATE", "towns", "SET", "1", "land", "city || '-' || CAST('7' AS INT) + 1");
+    check(1L, "TABLE.UPDATE", "towns", "SET", "1", "land", "city || '-' || (CAST('7' AS INT) + 1)");
     assertThat(rows("TABLE.QUERY", "1", "towns")).isEqualTo(list(list("Rome", "Rome-8")));
   }
 

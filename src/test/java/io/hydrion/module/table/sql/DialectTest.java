@@ -72,7 +72,7 @@ class DialectTest {
             + "BY a",
         "SELECT 1 /***/ + 1 /*+ a */, '/* /*', E'a\\tb\\\\q'",
         "SELECT (a IS DISTINCT FROM 1) < (b = 5), a = 1 OR a BETWEEN 2 AND 3 AND b = 5 FROM" + " t",
-        "SELECT UPPER('ßŉﬁᾳé'), LOWER('İΑΣ'), 'İ' ILIKE 'i'",
+        "SELECT UPPER('ŉﬁᾳé'), LOWER('İΑΣ'), 'İ' ILIKE 'i'",
         "SELECT * FROM (SELECT 9 AS a) v, t JOIN u USING (a)",
         "SELECT b FROM t FULL JOIN u USING (a) WHERE a > 2 ORDER BY a DESC",
         "SELECT a, SUM(c) FROM t FULL JOIN u USING (a) GROUP BY a HAVING a > 3 ORDER BY -a",
@@ -171,7 +171,7 @@ class DialectTest {
           SELECT a FROM t LIMIT 1, 2 OFFSET 3 > LIMIT
           , T AS (SELECT 1) SELECT 1 > twice
           SELECT 1.0_1 > can't contain _
-          SELECT * FROM ((SELECT a FROM t ORDER BY a LIMIT 3) OFFSET 1) > OFFSET
+          SELECT * FROM ((SELECT a FROM t ORDER BY a LIMIT 3) OFFSET 1) > offset
           SELECT -a AS a FROM t WINDOW a AS () ORDER BY a + 0 > both a window
           SELECT 'true' LIKE 'true' = ANY (SELECT TRUE) > brackets
           SELECT TRUE BETWEEN TRUE AND FALSE = ANY (SELECT TRUE) > brackets

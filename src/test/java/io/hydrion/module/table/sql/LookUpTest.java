@@ -17,6 +17,7 @@ import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.sql.text.Parameterized;
+import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
@@ -193,7 +194,7 @@ class LookUpTest {
         .isEqualTo(
             outcome(
                 () ->
-                    Planner.plan(sql, tables, Map.of(), () -> {})
+                    Planner.plan(SourceText.normalize(sql), tables, Map.of(), () -> {})
                         .plan(tables, Parameters.of(List.of()), 0)));
     return true;
   }
