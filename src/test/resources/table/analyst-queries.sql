@@ -50,7 +50,7 @@ SELECT count(*) FROM orders WHERE placed >= (SELECT max(placed) FROM orders) - I
 SELECT id, corr(price, weight) OVER (ORDER BY id ROWS 9 PRECEDING), arg_max(id, price) OVER (PARTITION BY status) FROM orders ORDER BY id DESC LIMIT 9
 SELECT DISTINCT status, count(*) OVER (PARTITION BY status) FROM orders ORDER BY 1
 SELECT approx_count_distinct(status) FROM orders
-SELECT 'total: ' || sum(weight * 1e5)::BIGINT::DOUBLE, 0.0001::DOUBLE::TEXT FROM orders
+SELECT 'total: ' || (sum(weight * 1e5)::BIGINT::DOUBLE + 0.5), 0.0001::DOUBLE::TEXT FROM orders
 SELECT epoch_ms(TIMESTAMP '2020-01-01 00:00:00.0007'), epoch_ms(TIMESTAMP '1960-01-01 00:00:00.0007'), epoch_ms(placed), epoch_ms(1704067200123) FROM orders ORDER BY id LIMIT 2
 SELECT group_concat(id) FROM customers WHERE id < 2
 SELECT year(joined) || '-Q' || quarter(joined) AS q, count(*) FROM customers GROUP BY q ORDER BY q

@@ -43,6 +43,7 @@ SELECT s LIKE 'a\_b', s LIKE 'a\%%', s ILIKE 'A\_B', s LIKE 'a\_b' ESCAPE '', s:
 SELECT split_part('abc', '', 1), split_part('a,b,', ',', -2), lpad('a', 3, ''), concat(true, 1.50, NULL), true || 'x', format('%s %% {} %s', 1, NULL), convert_from('\x41'::bytea, 'UTF8')
 SELECT regexp_replace('abc', 'a|ab', 'X'), regexp_replace('abc', 'b*', 'X', 'g'), regexp_like(E'a\nb', 'a.b')
 SELECT '{"$": 1, "0": 2}'::json ->> '$', '[5]'::json ->> '0', '{"0": 2}'::json ->> 0, '[5]'::json ->> 0
+SELECT md5(b), b LIKE 'A', concat(b), length(b) FROM t
 SELECT regexp_matches('abc', 'b') -- refused
 SELECT 'a'::char(3) = 'a  ' -- refused
 SELECT 'a' || chr(0) -- refused
@@ -63,8 +64,13 @@ SELECT * FROM generate_series(DATE '2026-03-27', DATE '2026-03-31', INTERVAL '1 
 SELECT day FROM t UNION ALL SELECT tz FROM t UNION ALL SELECT ts FROM t
 SELECT tz AT TIME ZONE 'CET' FROM t -- refused
 
+-- Catalogs
+SELECT u.* FROM pg_namespace, unnest('{1,2}'::int[], '{a}'::text[]) WITH ORDINALITY u(a, b, n) WHERE nspname = 'public'
+SELECT typreceive::text FROM pg_type WHERE typname IN ('numeric', 'timestamp', 'int4')
+
 -- Settings
 SHOW TimeZone
+SELECT current_setting('jit'), set_config('jit', 'off', false)
 SET DateStyle = 'ISO, DMY'
 INSERT INTO t (id, day, ts) VALUES (5, '03/04/2026', '03/04/2026 10:00')
 SELECT day, ts, DATE '03/04/2026', day = '03/04/2026', (id || '/04/2026')::date FROM t

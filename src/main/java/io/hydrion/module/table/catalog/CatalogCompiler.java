@@ -17,6 +17,7 @@ import io.hydrion.module.table.catalog.CatalogSyntax.SetOperation;
 import io.hydrion.module.table.catalog.CatalogSyntax.With;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.catalog.CatalogSyntax.Call;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -172,19 +173,27 @@ final class CatalogCompiler {
     if (CatalogDefinitions.get().relations.containsKey(view)) {
       return relation(view, scope);
     }
-    RowSource values =
-        query(Select.of(List.of(new Item(function.call(), function.column())), null), scope);
+    // Given several arrays, unnest returns a column for each.
+    Call call = function.call();
+    List<Item> items =
+        call.name().equals("unnest") && call.arguments().size() > 1
+            ? call.arguments().stream().map(array -> new Item(new Call("unnest", array), "unnest")).toList()
+            : List.of(new Item(call, function.column()));
+    RowSource values = query(Select.of(items, null), scope);
     if (!function.hasOrdinality()) {
       return values;
     }
+    List<Heading> columns = new ArrayList<>(values.columns());
+    columns.add(new Heading("ordinality", CatalogType.INT8));
     return new RowSource(
-        List.of(values.columns().getFirst(), new Heading("ordinality", CatalogType.INT8)),
+        columns,
         () -> {
           List<Object[]> rows = new ArrayList<>();
-          values
-              .rows()
-              .get()
-              .forEach(row -> rows.add(keep(new Object[] {row[0], rows.size() + 1L})));
+          for (Object[] row : values.rows().get()) {
+            Object[] numbered = Arrays.copyOf(row, columns.size());
+            numbered[items.size()] = rows.size() + 1L;
+            rows.add(keep(numbered));
+          }
           return rows;
         });
   }

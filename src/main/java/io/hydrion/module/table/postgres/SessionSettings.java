@@ -61,6 +61,7 @@ final class SessionSettings {
           fixed("integer_datetimes", "on"),
           variable("IntervalStyle", "postgres", "postgres_verbose|sql_standard|iso_8601"),
           fixed("is_superuser", "off"),
+          fixed("jit", "off"),
           fixed("lc_collate", "C"),
           fixed("lock_timeout", "0"),
           fixed("max_identifier_length", Integer.toString(Schema.NAME_MAX)),

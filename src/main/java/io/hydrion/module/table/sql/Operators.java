@@ -70,6 +70,10 @@ final class Operators implements SqlOperatorTable {
   static final SqlOperator CAST =
       SqlBasicFunction.create("$CAST", ReturnTypes.ARG0, OperandTypes.ANY);
 
+  /** Passes BYTES to a function of texts, such as MD5. A written CAST would give their hex digits. */
+  private static final SqlOperator DECODE =
+      SqlBasicFunction.create("$DECODE", ReturnTypes.ARG0, OperandTypes.ANY);
+
   static final SqlTypeName TIMESTAMPTZ = SqlTypeName.TIMESTAMP_WITH_LOCAL_TIME_ZONE;
 
   static final SqlReturnTypeInference REMAINDER_TYPE =
@@ -488,7 +492,7 @@ final class Operators implements SqlOperatorTable {
         context
             .getTypeFactory()
             .createTypeWithNullability(to, to.isNullable() || value.getType().isNullable());
-
-    return context.getRexBuilder().makeCall(type, CAST, List.of(value));
+    boolean decodes = !isWritten && SqlTypeUtil.isBinary(from);
+    return context.getRexBuilder().makeCall(type, decodes ? DECODE : CAST, List.of(value));
   }
 }

@@ -303,7 +303,7 @@ final class Scalars {
     }
     return switch (name) {
       case "$CAST" -> implicitCast(a.getFirst(), SqlTypes.of(call.getType()));
-
+      case "$DECODE" -> Expressions.cast(a.getFirst(), Type.TEXT);
       case "NOW", "CURRENT_TIMESTAMP", "LOCALTIMESTAMP" -> {
         if (!a.isEmpty()) {
           throw unsupported(call.toString());

@@ -29,7 +29,8 @@ VIEW hydrion.indexes AS SELECT index AS oid, (r.name || '_' || c.name || '_idx')
 -- Drivers recognize a type by the names of its four conversion functions, such as int4recv.
 VIEW hydrion.type_io AS SELECT *, CASE WHEN starts_with(name, '_') THEN 0 ELSE 4 * oid END io,
     CASE WHEN starts_with(name, '_') THEN 'array_'
-      WHEN kind = 'OPAQUE' AND name <> 'bytea' THEN name || '_' ELSE name END prefix
+      WHEN (kind = 'OPAQUE' AND name <> 'bytea') OR name = 'numeric' THEN name || '_'
+      ELSE name END prefix
   FROM hydrion.types;
 
 -- Everything that a regclass can name.

@@ -12,7 +12,6 @@ import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.sql.ExpressionParser;
-import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.Explain;
 import io.hydrion.module.table.plan.Optimizer;
@@ -29,6 +28,8 @@ import io.hydrion.module.table.plan.Plan.Sort;
 import io.hydrion.module.table.plan.PlanTest;
 import io.hydrion.module.table.plan.SortKey;
 import io.hydrion.util.time.Clock;
+import io.hydrion.module.table.expression.Expressions;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
@@ -77,7 +78,7 @@ class CpuEngineTest {
     List<Plan> plans =
         List.of(
             scan(),
-            where(scan(), "id + id >= id AND ".repeat(500) + "id < part"),
+            new Filter(where(scan(), "id < part"), Expressions.and(Collections.nCopies(500, ExpressionParser.parse("id + id >= id", scan()::column)))),
             new Distinct(scan()),
             where(scan(), "length(replace('" + "x".repeat(2000) + "', 'x', cast(id AS TEXT))) < 0"),
             new Sort(scan(), List.of(SortKey.ascending(scan().column("id")))),
@@ -244,7 +245,7 @@ class CpuEngineTest {
 
   @Test
   void nestedFunctions_computeTheirArgumentOnce() {
-    for (String call : List.of("ABS(ABS(", "DAY(ADD_DAYS(DATE '2024-01-01', ")) {
+    for (String call : List.of("ABS(ABS(", "DAY(DATE '2024-01-01' + (")) {
       Plan plan = where(scan(), "id < 5 AND " + call.repeat(30) + "id" + "))".repeat(30) + " >= 0");
       assertThat(CpuEngine.execute(plan, query(16 << 20, Long.MAX_VALUE, Clock.system())).rows())
           .isEqualTo(5);

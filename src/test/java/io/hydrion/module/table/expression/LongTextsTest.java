@@ -42,7 +42,7 @@ class LongTextsTest {
         "REPLACE(s, 'x', '')",
         "LENGTH(s)",
         "s LIKE '%x_y'",
-        "s < s",
+        "s < t",
         "STRPOS(s, 'y')",
         "REGEXP_LIKE(s, 'y')"
       })
@@ -72,7 +72,7 @@ class LongTextsTest {
   @ValueSource(
       strings = {
         "COALESCE(s, '')",
-        "CAST(CAST(s AS BYTES) AS TEXT)",
+        "CONVERT_FROM(CAST(s AS BYTES), 'UTF8')",
         "CONCAT(s, 'y')",
         "REPLACE(s, 'x', 'y')",
         "REGEXP_REPLACE(s, 'x', 'y')"
