@@ -1,7 +1,6 @@
 package io.hydrion.benchmarks;
 
 import io.hydrion.module.table.expression.Expression;
-import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.Plan;
@@ -13,6 +12,7 @@ import io.hydrion.module.table.plan.Plan.Limit;
 import io.hydrion.module.table.plan.Plan.Project;
 import io.hydrion.module.table.plan.Plan.Sort;
 import io.hydrion.module.table.plan.SortKey;
+import io.hydrion.module.table.sql.ExpressionParser;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -32,10 +32,13 @@ public enum Program {
   LUA("lua5.1", "lua5.1"),
   NODE("node", "nodejs"),
   OPENSSL("openssl", "openssl"),
-  INITDB("initdb", "postgresql"), POSTGRES("postgres", "postgresql"), PSQL("psql", "postgresql-client"),
+  INITDB("initdb", "postgresql"),
+  POSTGRES("postgres", "postgresql"),
+  PSQL("psql", "postgresql-client"),
   /** The Python that sees Debian's packages, whichever comes first on the PATH. */
   DEBIAN_PYTHON("/usr/bin/python3", "python3"),
-  SETPRIV("setpriv", "util-linux"), SH("sh", "dash");
+  SETPRIV("setpriv", "util-linux"),
+  SH("sh", "dash");
 
   private final String file;
 
@@ -91,7 +94,12 @@ public enum Program {
   public Path path() {
     FirstTierGuard.requireOtherTier(file);
     // Debian installs daemons in folders that are not on a user's PATH.
-    String searched = System.getenv().getOrDefault("PATH", "") + File.pathSeparator + "/usr/sbin" + File.pathSeparator + "/usr/lib/postgresql/15/bin";
+    String searched =
+        System.getenv().getOrDefault("PATH", "")
+            + File.pathSeparator
+            + "/usr/sbin"
+            + File.pathSeparator
+            + "/usr/lib/postgresql/15/bin";
     Stream<Path> folders =
         debianPackage == null
             ? Stream.of(referenceFolder().resolve("bin"))

@@ -1,15 +1,15 @@
 package io.hydrion.module.table.catalog;
-import io.hydrion.module.table.data.TimeZones;
-import java.time.Instant;
-import java.time.temporal.ChronoUnit;
-import io.hydrion.module.table.data.Times;
 
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.catalog.CatalogContents.Attribute;
 import io.hydrion.module.table.catalog.CatalogContents.Relation;
 import io.hydrion.module.table.catalog.CatalogSyntax.RelationName;
+import io.hydrion.module.table.data.TimeZones;
+import io.hydrion.module.table.data.Times;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -46,7 +46,10 @@ final class BaseTables {
                   row(
                       contents.user(),
                       database,
-                      Times.formatInstant(ChronoUnit.MICROS.between(Instant.EPOCH, contents.now()), TimeZones.ofSetting(contents.settings().getOrDefault("TimeZone", "UTC")))));
+                      Times.formatInstant(
+                          ChronoUnit.MICROS.between(Instant.EPOCH, contents.now()),
+                          TimeZones.ofSetting(
+                              contents.settings().getOrDefault("TimeZone", "UTC")))));
           case "hydrion.settings" ->
               contents.settings().entrySet().stream()
                   .map(each -> row(each.getKey(), each.getValue()));

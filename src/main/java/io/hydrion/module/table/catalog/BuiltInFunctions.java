@@ -1,5 +1,4 @@
 package io.hydrion.module.table.catalog;
-import io.hydrion.module.table.expression.Arithmetic;
 
 import static java.util.stream.Collectors.joining;
 
@@ -10,6 +9,7 @@ import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.expression.Arithmetic;
 import io.hydrion.module.table.expression.Batch;
 import io.hydrion.module.table.expression.Evaluator;
 import io.hydrion.module.table.expression.Expression;

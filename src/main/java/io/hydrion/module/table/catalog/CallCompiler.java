@@ -1,6 +1,4 @@
 package io.hydrion.module.table.catalog;
-import io.hydrion.module.table.data.Casts;
-import io.hydrion.module.table.data.Type;
 
 import static java.util.Objects.requireNonNull;
 import static java.util.stream.Collectors.joining;
@@ -15,7 +13,9 @@ import io.hydrion.module.table.catalog.CatalogPlan.Scope;
 import io.hydrion.module.table.catalog.CatalogPlan.Variable;
 import io.hydrion.module.table.catalog.CatalogSyntax.Term;
 import io.hydrion.module.table.catalog.CatalogType.Kind;
+import io.hydrion.module.table.data.Casts;
 import io.hydrion.module.table.data.SqlState;
+import io.hydrion.module.table.data.Type;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -199,7 +199,14 @@ final class CallCompiler {
     }
     return switch (source + " to " + to.kind()) {
       case "INTEGER to INTEGER" -> value -> CatalogValues.checkRange((long) value, to);
-      case "FLOAT to INTEGER" -> value -> CatalogValues.checkRange(Casts.toLong((double) value, from.equals(CatalogType.NUMERIC) ? Type.NUMERIC : Type.F64, Type.I64), to);
+      case "FLOAT to INTEGER" ->
+          value ->
+              CatalogValues.checkRange(
+                  Casts.toLong(
+                      (double) value,
+                      from.equals(CatalogType.NUMERIC) ? Type.NUMERIC : Type.F64,
+                      Type.I64),
+                  to);
       case "BOOLEAN to INTEGER" -> value -> (boolean) value ? 1L : 0L;
       case "INTEGER to BOOLEAN" -> value -> (long) value != 0;
       case "INTEGER to FLOAT", "FLOAT to FLOAT" -> value -> ((Number) value).doubleValue();

@@ -7,6 +7,7 @@ import io.hydrion.module.table.catalog.CatalogPlan.RowSource;
 import io.hydrion.module.table.catalog.CatalogPlan.Scalar;
 import io.hydrion.module.table.catalog.CatalogPlan.Scope;
 import io.hydrion.module.table.catalog.CatalogPlan.Variable;
+import io.hydrion.module.table.catalog.CatalogSyntax.Call;
 import io.hydrion.module.table.catalog.CatalogSyntax.FunctionRows;
 import io.hydrion.module.table.catalog.CatalogSyntax.Item;
 import io.hydrion.module.table.catalog.CatalogSyntax.Limit;
@@ -17,7 +18,6 @@ import io.hydrion.module.table.catalog.CatalogSyntax.SetOperation;
 import io.hydrion.module.table.catalog.CatalogSyntax.With;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
-import io.hydrion.module.table.catalog.CatalogSyntax.Call;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -177,7 +177,9 @@ final class CatalogCompiler {
     Call call = function.call();
     List<Item> items =
         call.name().equals("unnest") && call.arguments().size() > 1
-            ? call.arguments().stream().map(array -> new Item(new Call("unnest", array), "unnest")).toList()
+            ? call.arguments().stream()
+                .map(array -> new Item(new Call("unnest", array), "unnest"))
+                .toList()
             : List.of(new Item(call, function.column()));
     RowSource values = query(Select.of(items, null), scope);
     if (!function.hasOrdinality()) {

@@ -1,14 +1,13 @@
 package io.hydrion.module.table.catalog;
-import io.hydrion.util.Bytes;
-import io.hydrion.module.table.data.ValueText;
-import io.hydrion.module.table.data.Type;
 
 import static java.lang.Integer.parseInt;
 
 import io.hydrion.module.table.data.SqlState;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.ValueText;
+import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.time.Instant;
-import java.time.OffsetDateTime;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
@@ -50,8 +49,7 @@ public record CatalogType(
   private static final Instant EPOCH = Instant.parse("2000-01-01T00:00:00Z");
 
   private static final Map<String, String> ALIASES =
-      Map.of(
-          "int", "int4", "double", "float8", "float", "float8", "decimal", "numeric");
+      Map.of("int", "int4", "double", "float8", "float", "float8", "decimal", "numeric");
 
   /** The type of a string constant, a NULL or a parameter until its context gives it another. */
   static final CatalogType UNKNOWN = named("unknown");
@@ -60,7 +58,8 @@ public record CatalogType(
   static final CatalogType INT4 = named("int4");
   static final CatalogType INT8 = named("int8");
   static final CatalogType FLOAT8 = named("float8");
-  static final CatalogType NUMERIC = named("numeric"); static final CatalogType TEXT = named("text");
+  static final CatalogType NUMERIC = named("numeric");
+  static final CatalogType TEXT = named("text");
 
   private static Stream<CatalogType> withArray(String line) {
     String[] fields = line.split(",", -1);
@@ -101,7 +100,8 @@ public record CatalogType(
     CatalogType type = of(oid);
     if (type.name.equals("timestamptz")) {
       long micros = ValueText.parseLong(Type.TIMESTAMPTZ, Bytes.utf8(text));
-return CatalogValues.encode(micros - ChronoUnit.MICROS.between(Instant.EPOCH, EPOCH), type); }
+      return CatalogValues.encode(micros - ChronoUnit.MICROS.between(Instant.EPOCH, EPOCH), type);
+    }
     Object value = CatalogValues.parse(text, type);
     if (type.kind == Kind.ARRAY) {
       CatalogType element = type.element();
@@ -150,9 +150,16 @@ return CatalogValues.encode(micros - ChronoUnit.MICROS.between(Instant.EPOCH, EP
     return name.startsWith("reg");
   }
 
-  /** Returns the type that clients receive: text for OID aliases and vectors, and a float for a decimal. */
+  /**
+   * Returns the type that clients receive: text for OID aliases and vectors, and a float for a
+   * decimal.
+   */
   CatalogType printable() {
-    return isOidAlias() || isVector() ? TEXT : name.equals("numeric") ? FLOAT8 : kind == Kind.ARRAY ? element().printable().array() : resolved();
+    return isOidAlias() || isVector()
+        ? TEXT
+        : name.equals("numeric")
+            ? FLOAT8
+            : kind == Kind.ARRAY ? element().printable().array() : resolved();
   }
 
   /** Whether a value of another type is converted to this one without a cast. */

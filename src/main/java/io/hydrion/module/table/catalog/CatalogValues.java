@@ -1,17 +1,16 @@
 package io.hydrion.module.table.catalog;
-import io.hydrion.module.table.data.Doubles;
-import io.hydrion.module.table.data.Utf8;
-import io.hydrion.module.table.data.ValueText;
-import io.hydrion.module.table.data.Type;
 
 import static java.util.stream.Collectors.joining;
 
 import io.hydrion.memory.Budget;
+import io.hydrion.module.table.data.Doubles;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Utf8;
+import io.hydrion.module.table.data.ValueText;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
-import java.math.BigDecimal;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -42,7 +41,8 @@ final class CatalogValues {
     }
     return switch (left) {
       case Long number -> number.compareTo((Long) right);
-      case Double number -> Long.compare(Doubles.order(number), Doubles.order((Double) right)); case String text -> Utf8.compare(text, (String) right);
+      case Double number -> Long.compare(Doubles.order(number), Doubles.order((Double) right));
+      case String text -> Utf8.compare(text, (String) right);
       case Boolean truth -> truth.compareTo((Boolean) right);
       default -> Arrays.compare((Object[]) left, (Object[]) right, (a, b) -> compare(a, b, budget));
     };
@@ -84,15 +84,15 @@ final class CatalogValues {
 
   /** Parses the text of a value. The elements of an array remain strings. */
   static Object parse(String text, CatalogType type) {
-    return switch (type.kind()) { case STRING, PSEUDO -> text;
-case INTEGER -> (Object) checkRange(ValueText.parseLong(Type.I64, Bytes.utf8(text)), type);
-case FLOAT -> (Object) ValueText.parseDouble(Type.F64, Bytes.utf8(text));
-case BOOLEAN -> (Object) (ValueText.parseLong(Type.BOOL, Bytes.utf8(text)) != 0);
-        case ARRAY ->
-            parseArray(type.isVector() ? "{" + text.replace(' ', ',') + "}" : text.strip(), type);
-        case OPAQUE -> throw unsupported(type);
-      };
-    
+    return switch (type.kind()) {
+      case STRING, PSEUDO -> text;
+      case INTEGER -> (Object) checkRange(ValueText.parseLong(Type.I64, Bytes.utf8(text)), type);
+      case FLOAT -> (Object) ValueText.parseDouble(Type.F64, Bytes.utf8(text));
+      case BOOLEAN -> (Object) (ValueText.parseLong(Type.BOOL, Bytes.utf8(text)) != 0);
+      case ARRAY ->
+          parseArray(type.isVector() ? "{" + text.replace(' ', ',') + "}" : text.strip(), type);
+      case OPAQUE -> throw unsupported(type);
+    };
   }
 
   static long checkRange(long value, CatalogType type) {
@@ -192,7 +192,12 @@ case BOOLEAN -> (Object) (ValueText.parseLong(Type.BOOL, Bytes.utf8(text)) != 0)
                 (type.length() == 2
                     ? in.getShort()
                     : type.length() == 4 ? in.getInt() : in.getLong());
-        case FLOAT -> { if (type.equals(CatalogType.NUMERIC)) { throw unsupported(type); } yield (Object) (type.length() == 4 ? in.getFloat() : in.getDouble()); }
+        case FLOAT -> {
+          if (type.equals(CatalogType.NUMERIC)) {
+            throw unsupported(type);
+          }
+          yield (Object) (type.length() == 4 ? in.getFloat() : in.getDouble());
+        }
         case ARRAY -> decodeArray(in, type);
         case OPAQUE -> throw unsupported(type);
       };

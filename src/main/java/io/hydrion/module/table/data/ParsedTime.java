@@ -37,6 +37,8 @@ public record ParsedTime(long day, long micros, @Nullable ZoneId zone, boolean i
 
   /** Whether a column of a type, read as UTC, has the instant that was written. */
   public boolean keepsZone(Type type) {
-    return zone == null || type.equals(Type.TIMESTAMPTZ) || zone.normalized().equals(ZoneOffset.UTC);
+    return zone == null
+        || type.equals(Type.TIMESTAMPTZ)
+        || zone.normalized().equals(ZoneOffset.UTC);
   }
 }

@@ -1,13 +1,14 @@
 package io.hydrion.module.table.data;
-import java.util.regex.Pattern;
 
 import com.google.errorprone.annotations.FormatMethod;
 import java.util.Locale;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Thrown when a table or query cannot fulfil a request. The message is meant for the client. */
 public final class TableException extends RuntimeException {
-  private static final long serialVersionUID = 1; private static final Pattern POSITION = Pattern.compile("( at )?line \\d+, column \\d+(: )?");
+  private static final long serialVersionUID = 1;
+  private static final Pattern POSITION = Pattern.compile("( at )?line \\d+, column \\d+(: )?");
 
   /** The category of a table or query error. */
   public enum Reason {
@@ -41,9 +42,11 @@ public final class TableException extends RuntimeException {
   }
 
   /** Returns the same error without a line and column, for SQL that the client has not written. */
-public TableException withoutPosition() { return withMessage("%s", POSITION.matcher(String.valueOf(getMessage())).replaceFirst("")); }
+  public TableException withoutPosition() {
+    return withMessage("%s", POSITION.matcher(String.valueOf(getMessage())).replaceFirst(""));
+  }
 
-/** Returns the text of the error reply, which ends in the SQLSTATE if there is one. */
+  /** Returns the text of the error reply, which ends in the SQLSTATE if there is one. */
   public String reply() {
     return "ERR " + getMessage() + (state == null ? "" : " (SQLSTATE " + state.code() + ")");
   }

@@ -42,7 +42,8 @@ public final class Times {
   }
 
   /** Like {@link #parse}, but returns all that was written, also what the type would ignore. */
-  public static ParsedTime parseFields(byte[] a, int off, int len, Type type, TimeSettings.DateOrder order) {
+  public static ParsedTime parseFields(
+      byte[] a, int off, int len, Type type, TimeSettings.DateOrder order) {
     ValueText.checkLength(type, a, off, len);
     for (String pattern : Objects.requireNonNull(PATTERNS.get(order))) {
       ParsedTime time = TimeParser.parse(a, off, len, pattern);

@@ -67,7 +67,9 @@ public final class Utf8 {
   /** Compares two strings as their UTF-8 bytes compare, which is the collation C. */
   public static int compare(String a, String b) {
     for (int i = 0; i < Math.min(a.length(), b.length()); i++) {
-      if (a.charAt(i) != b.charAt(i)) { return Integer.compare(a.codePointAt(i), b.codePointAt(i)); }
+      if (a.charAt(i) != b.charAt(i)) {
+        return Integer.compare(a.codePointAt(i), b.codePointAt(i));
+      }
     }
     return Integer.compare(a.length(), b.length());
   }

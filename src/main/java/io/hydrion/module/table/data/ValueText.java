@@ -50,9 +50,11 @@ public final class ValueText {
   }
 
   /** Reads a value whose storage is a long. Space around it is ignored. */
-  public static long parseLong(Type type, byte[] text) { return parseLong(type, text, 0, text.length); }
+  public static long parseLong(Type type, byte[] text) {
+    return parseLong(type, text, 0, text.length);
+  }
 
-static long parseLong(Type type, byte[] a, int off, int len) {
+  static long parseLong(Type type, byte[] a, int off, int len) {
     checkLength(type, a, off, len);
     return switch (type.kind()) {
       case BOOL -> parseBool(a, off, len);
@@ -91,9 +93,11 @@ static long parseLong(Type type, byte[] a, int off, int len) {
   }
 
   /** Reads a value whose storage is a double. Space around it is ignored. */
-  public static double parseDouble(Type type, byte[] text) { return parseDouble(type, text, 0, text.length); }
+  public static double parseDouble(Type type, byte[] text) {
+    return parseDouble(type, text, 0, text.length);
+  }
 
-static double parseDouble(Type type, byte[] a, int off, int len) {
+  static double parseDouble(Type type, byte[] a, int off, int len) {
     checkLength(type, a, off, len);
     double plain = type.kind() == Type.Kind.F32 ? Double.NaN : Decimals.parseShort(a, off, len);
     if (!Double.isNaN(plain)) {

@@ -14,8 +14,8 @@ final class ExactValues {
   private ExactValues() {}
 
   /**
-   * Whether a numeric column keeps the value of a text. Only the notation may change, as from {@code 2.50}
-   * to {@code 2.5}.
+   * Whether a numeric column keeps the value of a text. Only the notation may change, as from
+   * {@code 2.50} to {@code 2.5}.
    *
    * @param value a valid text for the type, without surrounding spaces
    */
@@ -41,8 +41,7 @@ final class ExactValues {
     try {
       if (!type.isFloat()) {
         return new BigDecimal(value.text()).stripTrailingZeros().scale() <= type.scale();
-      } else if (isShort(value, Decimals.digits(type))
-          || ColumnProfile.isNotFinite(value)) {
+      } else if (isShort(value, Decimals.digits(type)) || ColumnProfile.isNotFinite(value)) {
         return true;
       }
       String text = value.text();

@@ -137,12 +137,15 @@ public final class FieldRows {
     bytes += value.length();
     boolean isKept;
     if (type.isTime()) {
-      ParsedTime time = Times.parseFields(value.bytes(), value.start(), value.length(), type, TimeSettings.ISO.order());
+      ParsedTime time =
+          Times.parseFields(
+              value.bytes(), value.start(), value.length(), type, TimeSettings.ISO.order());
       target.append(time.as(type, TimeSettings.ISO.zone()));
       isKept = time.fits(type) && (conversion == Conversion.ROUNDING || time.keepsZone(type));
     } else {
       ValueText.append(target, value.bytes(), value.start(), value.length());
-      isKept = conversion == Conversion.ROUNDING || !type.isNumber() || ExactValues.isKept(value, type);
+      isKept =
+          conversion == Conversion.ROUNDING || !type.isNumber() || ExactValues.isKept(value, type);
     }
     if (!isKept) {
       throw SqlState.INVALID_TEXT_REPRESENTATION.error(

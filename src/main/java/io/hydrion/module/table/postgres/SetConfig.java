@@ -69,9 +69,7 @@ record SetConfig(List<Call> calls) {
       String name = text(call.arguments.get(0), values);
       byte[] isLocal = Bytes.utf8(text(call.arguments.get(2), values));
       settings.set(
-          name,
-          text(call.arguments.get(1), values),
-          ValueText.parseLong(Type.BOOL, isLocal) != 0);
+          name, text(call.arguments.get(1), values), ValueText.parseLong(Type.BOOL, isLocal) != 0);
       row.add(Bytes.utf8(settings.get(name)));
     }
     return row;

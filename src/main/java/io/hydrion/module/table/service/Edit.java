@@ -1,15 +1,15 @@
 package io.hydrion.module.table.service;
-import io.hydrion.module.table.expression.SqlCasts;
-import io.hydrion.module.table.data.TimeSettings;
 
 import io.hydrion.execution.Request;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.cpu.TableUpdates;
+import io.hydrion.module.table.data.TimeSettings;
 import io.hydrion.module.table.expression.Expression;
-import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.module.table.plan.Plan;
+import io.hydrion.module.table.sql.ExpressionParser;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.Supplier;
@@ -30,11 +30,17 @@ record Edit(@Nullable String condition, @Nullable Map<String, String> values)
 
   TableUpdates.Change of(Table table, Query query) {
     Plan scan = new Plan.Scan("", table);
-    ExpressionParser parser = ExpressionParser.of(query.now(), query.budget()); Map<String, Expression> expressions = null;
+    ExpressionParser parser = ExpressionParser.of(query.now(), query.budget());
+    Map<String, Expression> expressions = null;
     if (values != null) {
       expressions = new LinkedHashMap<>();
       for (Map.Entry<String, String> value : values.entrySet()) {
-        expressions.put(value.getKey(), SqlCasts.cast(parser.read(value.getValue(), scan::column), table.schema().column(value.getKey()).type(), TimeSettings.DEFAULT));
+        expressions.put(
+            value.getKey(),
+            SqlCasts.cast(
+                parser.read(value.getValue(), scan::column),
+                table.schema().column(value.getKey()).type(),
+                TimeSettings.DEFAULT));
       }
     }
     return TableUpdates.preview(
@@ -43,6 +49,4 @@ record Edit(@Nullable String condition, @Nullable Map<String, String> values)
         expressions,
         query);
   }
-
-
 }

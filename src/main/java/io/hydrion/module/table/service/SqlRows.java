@@ -27,7 +27,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.StringJoiner;
 import java.util.function.Function;
-import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
 /** Computes the rows that a statement inserts and deletes. Used by one thread at a time. */
@@ -37,7 +36,6 @@ final class SqlRows {
    * cannot clash with a key name.
    */
   private static final String NUMBERED = Column.ROW_NUMBER.name();
-
 
   /**
    * The rows of VALUES are added in batches, which end when their expressions have this many

@@ -1,5 +1,4 @@
 package io.hydrion.module.table.service;
-import io.hydrion.module.table.sql.ExpressionParser;
 
 import io.hydrion.execution.Request;
 import io.hydrion.module.table.Table;
@@ -11,6 +10,7 @@ import io.hydrion.module.table.plan.Field;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.plan.ScanUsage;
+import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.module.table.sql.Sql;
 import io.hydrion.module.table.sql.text.Description;
 import io.hydrion.module.table.sql.text.Parameters;
@@ -73,9 +73,11 @@ final class SqlScope {
   }
 
   /** Returns the parser for the expressions of the command's stages. */
-ExpressionParser expressions() { return ExpressionParser.of(query.now(), query.budget()); }
+  ExpressionParser expressions() {
+    return ExpressionParser.of(query.now(), query.budget());
+  }
 
-/** Whether the statement reads a table or view, directly or not. */
+  /** Whether the statement reads a table or view, directly or not. */
   boolean reads(String name) {
     return dependencies.views.containsKey(name) || dependencies.tables.contains(name);
   }

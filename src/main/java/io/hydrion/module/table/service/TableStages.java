@@ -8,12 +8,12 @@ import io.hydrion.module.table.data.TimeZones;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Input;
-import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.module.table.gpu.GpuEngine.Choice;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.AggregateCall.Kind;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.SortKey;
+import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.module.table.sql.Sql;
 import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.Placeholders;
@@ -61,7 +61,8 @@ final class TableStages {
 
   /** An expression, with the optional name of its result column. */
   private record Item(String text, @Nullable String name) {
-    Expression of(Plan input, ExpressionParser parser) { return parser.read(text, input::column);
+    Expression of(Plan input, ExpressionParser parser) {
+      return parser.read(text, input::column);
     }
 
     String name(Plan input, Expression e) {
@@ -202,7 +203,9 @@ final class TableStages {
     return apply(
         first == null
             ? firstTable(tables)
-            : scope.plan(first.text, scans(tables), first.parameters), tables, scope.expressions());
+            : scope.plan(first.text, scans(tables), first.parameters),
+        tables,
+        scope.expressions());
   }
 
   private static Plan firstTable(Map<String, Plan> tables) {
@@ -236,19 +239,30 @@ final class TableStages {
         first == null
             ? firstTable(tables)
             : Sql.planIfShort(first.text, scans(tables), first.parameters, query.now());
-    ExpressionParser cached = new ExpressionParser((text, scans, parameters) -> {
-  Plan known = Sql.planIfShort(text, scans, parameters, query.now());
-  if (known == null) { throw new NotCachedException(); }
-  return known;
-});
-try { return input == null ? null : apply(input, tables, cached); } catch (NotCachedException e) { return null; } }
+    ExpressionParser cached =
+        new ExpressionParser(
+            (text, scans, parameters) -> {
+              Plan known = Sql.planIfShort(text, scans, parameters, query.now());
+              if (known == null) {
+                throw new NotCachedException();
+              }
+              return known;
+            });
+    try {
+      return input == null ? null : apply(input, tables, cached);
+    } catch (NotCachedException e) {
+      return null;
+    }
+  }
 
-/** Signals that an expression has to be planned, which takes too long for an event loop. */
-private static final class NotCachedException extends RuntimeException {
-  private static final long serialVersionUID = 1;
+  /** Signals that an expression has to be planned, which takes too long for an event loop. */
+  private static final class NotCachedException extends RuntimeException {
+    private static final long serialVersionUID = 1;
 
-  NotCachedException() { super(null, null, false, false); }
-}
+    NotCachedException() {
+      super(null, null, false, false);
+    }
+  }
 
   private void next() {
     if (first == null && stages.isEmpty() && accept("sql")) {
@@ -256,8 +270,7 @@ private static final class NotCachedException extends RuntimeException {
     } else if (accept("filter")) {
       String condition = text();
       stages.add(
-          (input, tables, parser) ->
-              new Plan.Filter(input, parser.read(condition, input::column)));
+          (input, tables, parser) -> new Plan.Filter(input, parser.read(condition, input::column)));
     } else if (accept("project")) {
       project(items());
     } else if (accept("join")) {

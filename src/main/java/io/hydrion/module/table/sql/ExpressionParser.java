@@ -1,26 +1,28 @@
 package io.hydrion.module.table.sql;
-import io.hydrion.module.table.sql.text.SqlLexer;
+
+import io.hydrion.memory.Budget;
+import io.hydrion.module.table.Column;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.Table;
+import io.hydrion.module.table.data.SqlState;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
-import java.util.TreeMap;
 import io.hydrion.module.table.expression.Rewriter;
 import io.hydrion.module.table.plan.Plan;
-import io.hydrion.module.table.data.Type;
-import io.hydrion.module.table.sql.text.Parameters;
-import io.hydrion.module.table.data.SqlState;
-import io.hydrion.module.table.sql.text.SourceText;
-import io.hydrion.module.table.sql.text.SqlToken;
-import io.hydrion.module.table.Column;
-import io.hydrion.module.table.Table;
-import java.util.Map;
-import io.hydrion.module.table.Schema;
-import io.hydrion.memory.Budget;
-import java.util.List;
 import io.hydrion.module.table.sql.text.Parameterized;
-import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.sql.text.Parameters;
+import io.hydrion.module.table.sql.text.SourceText;
+import io.hydrion.module.table.sql.text.SqlLexer;
+import io.hydrion.module.table.sql.text.SqlToken;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.Function;
 
 /**
- * Reads the expressions of TABLE.QUERY, TABLE.UPDATE and TABLE.DELETE. Each is planned as the select list of an SQL query, so it means what it means in TABLE.SQL, and its plan is cached.
+ * Reads the expressions of TABLE.QUERY, TABLE.UPDATE and TABLE.DELETE. Each is planned as the
+ * select list of an SQL query, so it means what it means in TABLE.SQL, and its plan is cached.
  */
 public final class ExpressionParser {
   private static final String TABLE = "input";
@@ -39,7 +41,8 @@ public final class ExpressionParser {
 
   /** Creates a parser for a query, whose NOW() has the given TIMESTAMPTZ. */
   public static ExpressionParser of(long now, Budget budget) {
-    return new ExpressionParser((text, tables, parameters) -> Sql.plan(text, tables, parameters, now, budget));
+    return new ExpressionParser(
+        (text, tables, parameters) -> Sql.plan(text, tables, parameters, now, budget));
   }
 
   /** Reads an expression that does not use the clock, without a time limit. */
@@ -67,9 +70,13 @@ public final class ExpressionParser {
     List<Plan.Scan> tables = List.of(new Plan.Scan(TABLE, Table.empty(schema.build())));
     // Conditions that differ only in their constants share a plan.
     Parameterized lookUp = Parameterized.of(LOOK_UP + sql, tables);
-    String select = "SELECT (%s\n) AS \"?column?\" FROM %s".formatted(lookUp == null ? sql : lookUp.text().substring(LOOK_UP.length()), TABLE);
+    String select =
+        "SELECT (%s\n) AS \"?column?\" FROM %s"
+            .formatted(lookUp == null ? sql : lookUp.text().substring(LOOK_UP.length()), TABLE);
     try {
-      Plan plan = planner.plan(select, tables, Parameters.of(lookUp == null ? List.of() : lookUp.parameters()));
+      Plan plan =
+          planner.plan(
+              select, tables, Parameters.of(lookUp == null ? List.of() : lookUp.parameters()));
       List<Expression> values = values(plan, tables.getFirst(), List.copyOf(used.values()));
       if (values.size() != 1) {
         throw notScalar();
@@ -80,8 +87,12 @@ public final class ExpressionParser {
     }
   }
 
-  /** Collects the columns that a text names. Returns it with quotes around the names that have a dot, as those of a joined table do. */
-  private static String findColumns(String text, Function<String, Expression> columns, Map<String, Expression> used) {
+  /**
+   * Collects the columns that a text names. Returns it with quotes around the names that have a
+   * dot, as those of a joined table do.
+   */
+  private static String findColumns(
+      String text, Function<String, Expression> columns, Map<String, Expression> used) {
     SourceText.checkLength(text);
     StringBuilder sql = new StringBuilder();
     int copied = 0;
@@ -93,15 +104,22 @@ public final class ExpressionParser {
         last = in.next();
         name.append('.').append(last.value());
       }
-      if (first.isName() && !in.isAt("(") && collect(name.toString(), columns, used) && !last.equals(first)) {
-        sql.append(text, copied, first.start()).append('"').append(name.toString().replace("\"", "\"\"")).append('"');
+      if (first.isName()
+          && !in.isAt("(")
+          && collect(name.toString(), columns, used)
+          && !last.equals(first)) {
+        sql.append(text, copied, first.start())
+            .append('"')
+            .append(name.toString().replace("\"", "\"\""))
+            .append('"');
         copied = last.end();
       }
     }
     return sql.append(text, copied, text.length()).toString();
   }
 
-  private static boolean collect(String name, Function<String, Expression> columns, Map<String, Expression> used) {
+  private static boolean collect(
+      String name, Function<String, Expression> columns, Map<String, Expression> used) {
     try {
       used.computeIfAbsent(name, columns);
       return true;
@@ -126,6 +144,7 @@ public final class ExpressionParser {
   }
 
   private static TableException notScalar() {
-    return SqlState.FEATURE_NOT_SUPPORTED.error("an expression can't have an aggregate, a window, a subquery or RANDOM: use TABLE.SQL");
+    return SqlState.FEATURE_NOT_SUPPORTED.error(
+        "an expression can't have an aggregate, a window, a subquery or RANDOM: use TABLE.SQL");
   }
 }

@@ -1,9 +1,9 @@
 package io.hydrion.module.table.sql;
-import io.hydrion.module.table.data.Utf8;
 
 import io.hydrion.module.table.data.DatePattern;
 import io.hydrion.module.table.data.ParsedTime;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Utf8;
 import io.hydrion.module.table.sql.text.TypeNames;
 import io.hydrion.util.Bytes;
 import java.text.CollationKey;
@@ -11,7 +11,6 @@ import java.text.Collator;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.temporal.ChronoUnit;
-import java.util.Arrays;
 import java.util.List;
 import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.rex.RexBuilder;

@@ -70,7 +70,9 @@ final class Operators implements SqlOperatorTable {
   static final SqlOperator CAST =
       SqlBasicFunction.create("$CAST", ReturnTypes.ARG0, OperandTypes.ANY);
 
-  /** Passes BYTES to a function of texts, such as MD5. A written CAST would give their hex digits. */
+  /**
+   * Passes BYTES to a function of texts, such as MD5. A written CAST would give their hex digits.
+   */
   private static final SqlOperator DECODE =
       SqlBasicFunction.create("$DECODE", ReturnTypes.ARG0, OperandTypes.ANY);
 

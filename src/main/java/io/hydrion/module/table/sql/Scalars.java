@@ -13,7 +13,6 @@ import io.hydrion.module.table.expression.Function;
 import io.hydrion.module.table.expression.Rewriter;
 import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.module.table.sql.text.Parameters;
-import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.math.BigDecimal;

@@ -1,14 +1,13 @@
 package io.hydrion.module.table.typed;
-import java.util.HexFormat;
 
 import io.hydrion.module.table.data.Type;
-import io.hydrion.module.table.data.Utf8;
 import io.hydrion.util.Bytes;
 import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.LocalDate;
 import java.time.temporal.ChronoUnit;
+import java.util.HexFormat;
 import java.util.function.Function;
 import java.util.function.IntFunction;
 
@@ -73,15 +72,15 @@ public final class ColumnType<V> {
   /** Formats a value as a literal for use in a query expression. */
   String literal(V value) {
     byte[] bytes = encoder.apply(value);
-    
+
     // A CAST would round a decimal to the column's scale. Look-ups without one also share a plan.
-String quoted = "'" + text(bytes).replace("'", "''") + "'";
-return switch (stored.kind()) {
-  case I32, I64, DECIMAL -> text(bytes);
-  case TEXT, DATE -> quoted;
-  case BYTES -> "X'" + HexFormat.of().formatHex(bytes) + "'";
-  default -> "CAST(" + quoted + " AS " + stored + ")";
-};
+    String quoted = "'" + text(bytes).replace("'", "''") + "'";
+    return switch (stored.kind()) {
+      case I32, I64, DECIMAL -> text(bytes);
+      case TEXT, DATE -> quoted;
+      case BYTES -> "X'" + HexFormat.of().formatHex(bytes) + "'";
+      default -> "CAST(" + quoted + " AS " + stored + ")";
+    };
   }
 
   private static String text(byte[] bytes) {

@@ -81,8 +81,8 @@ class AnalyticsTest {
     String sql =
         "SELECT COUNT(*) FROM (SELECT id, MAX(id) OVER w AS m, AVG(id) OVER w AS a, VAR_POP(id)"
             + " OVER w AS v, COUNT(*) OVER w AS n FROM t WINDOW w AS (ORDER BY id RANGE BETWEEN"
-            + " 100000 PRECEDING AND CURRENT ROW)) WHERE m <> id OR a <> id - (n - 1) / 2.0 OR ABS(v"
-            + " - (n * n - 1) / 12.0) > 1";
+            + " 100000 PRECEDING AND CURRENT ROW)) WHERE m <> id OR a <> id - (n - 1) / 2.0 OR"
+            + " ABS(v - (n * n - 1) / 12.0) > 1";
     assertThat(rows(sql, Query.unlimited())).containsExactly("0.000000e+00|");
   }
 

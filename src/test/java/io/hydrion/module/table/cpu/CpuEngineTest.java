@@ -11,7 +11,7 @@ import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.data.Type;
-import io.hydrion.module.table.sql.ExpressionParser;
+import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.Explain;
 import io.hydrion.module.table.plan.Optimizer;
@@ -27,8 +27,8 @@ import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.plan.Plan.Sort;
 import io.hydrion.module.table.plan.PlanTest;
 import io.hydrion.module.table.plan.SortKey;
+import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.util.time.Clock;
-import io.hydrion.module.table.expression.Expressions;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
@@ -78,7 +78,11 @@ class CpuEngineTest {
     List<Plan> plans =
         List.of(
             scan(),
-            new Filter(where(scan(), "id < part"), Expressions.and(Collections.nCopies(500, ExpressionParser.parse("id + id >= id", scan()::column)))),
+            new Filter(
+                where(scan(), "id < part"),
+                Expressions.and(
+                    Collections.nCopies(
+                        500, ExpressionParser.parse("id + id >= id", scan()::column)))),
             new Distinct(scan()),
             where(scan(), "length(replace('" + "x".repeat(2000) + "', 'x', cast(id AS TEXT))) < 0"),
             new Sort(scan(), List.of(SortKey.ascending(scan().column("id")))),

@@ -1,5 +1,4 @@
 package io.hydrion.module.table.expression;
-import io.hydrion.module.table.sql.ExpressionParser;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -15,6 +14,7 @@ import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Project;
 import io.hydrion.module.table.plan.Plan.Scan;
+import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.util.Bytes;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -120,7 +120,6 @@ class ExpressionParserTest {
   @Test
   void deepExpression_isRefused() {
     assertThatThrownBy(() -> parse("(".repeat(30_000) + "1")).hasMessageContaining("deep");
-    assertThatThrownBy(() -> parse("1" + "+1".repeat(30_000)))
-        .hasMessageContaining("deep");
+    assertThatThrownBy(() -> parse("1" + "+1".repeat(30_000))).hasMessageContaining("deep");
   }
 }

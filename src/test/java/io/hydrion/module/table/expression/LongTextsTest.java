@@ -1,5 +1,4 @@
 package io.hydrion.module.table.expression;
-import io.hydrion.module.table.sql.ExpressionParser;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -9,6 +8,7 @@ import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.testing.Integration;
 import io.hydrion.util.Bytes;
 import java.util.Locale;

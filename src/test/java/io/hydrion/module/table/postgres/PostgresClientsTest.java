@@ -117,7 +117,9 @@ class PostgresClientsTest extends PostgresFixture {
     }
   }
 
-  /** Hibernate writes a LocalDateTime as a Timestamp, which the driver sends with the JVM's offset. */
+  /**
+   * Hibernate writes a LocalDateTime as a Timestamp, which the driver sends with the JVM's offset.
+   */
   @ParameterizedTest
   @ValueSource(strings = {"prepareThreshold=0", "prepareThreshold=-1", "preferQueryMode=simple"})
   void jdbc_inTokyo_keepsALocalTime(String options) throws SQLException {
@@ -125,7 +127,8 @@ class PostgresClientsTest extends PostgresFixture {
     TimeZone tokyo = TimeZone.getTimeZone("Asia/Tokyo");
     Calendar calendar = Calendar.getInstance(tokyo, Locale.ROOT);
     Timestamp instant = Timestamp.from(local.atZone(tokyo.toZoneId()).toInstant());
-    try (Connection db = jdbc(options); Statement statement = db.createStatement()) {
+    try (Connection db = jdbc(options);
+        Statement statement = db.createStatement()) {
       statement.execute("SET TIME ZONE 'Asia/Tokyo'");
       statement.execute("CREATE TABLE t (a timestamp, b timestamp)");
       PreparedStatement insert = db.prepareStatement("INSERT INTO t VALUES (?, ?)");

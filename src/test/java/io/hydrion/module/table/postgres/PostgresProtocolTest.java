@@ -126,7 +126,9 @@ class PostgresProtocolTest extends PostgresFixture {
   void settings_acceptOnlyWhatIsTrue() throws IOException {
     check("SET TIME ZONE 'Europe/Atlantis'", "E22023 ZI");
     check("SET DateStyle = German", "E22023 ZI");
-    check("SET TIME ZONE INTERVAL '+00:00' HOUR TO MINUTE; SHOW TimeZone", "<SET> T [<+00>-00] <SHOW> ZI");
+    check(
+        "SET TIME ZONE INTERVAL '+00:00' HOUR TO MINUTE; SHOW TimeZone",
+        "<SET> T [<+00>-00] <SHOW> ZI");
     check("SELECT set_config('TimeZone', 'europe/rome', false)", "T [Europe/Rome] <SELECT 1> ZI");
     assertThat(client.settings).containsEntry("TimeZone", "Europe/Rome");
     check("SET client_encoding = LATIN1", "E0A000 ZI");
@@ -201,7 +203,8 @@ class PostgresProtocolTest extends PostgresFixture {
     check("CREATE OR REPLACE TABLE t (d date, ts timestamp, tz timestamptz)", "<CREATE TABLE> ZI");
     check("SET DateStyle = 'ISO, DMY'; SET TIME ZONE 'Asia/Tokyo'", "<SET> <SET> ZI");
     assertThat(copy("03/04/2026,03/04/2026 00:30+02,03/04/2026 00:30\n")).isEqualTo("<COPY 1> ZI");
-    check("SET TIME ZONE 'Europe/Berlin'; COPY t TO STDOUT CSV",
+    check(
+        "SET TIME ZONE 'Europe/Berlin'; COPY t TO STDOUT CSV",
         "<SET> H <2026-04-03,2026-04-03 00:30:00,2026-04-02 17:30:00+02\n> c <COPY 1> ZI");
   }
 

@@ -117,7 +117,7 @@ class SqlChangesTest extends StoreServers {
       {"INSERT INTO t\n SELECT 1, x", "line 2, column 12"},
       {"INSERT INTO t DELETE FROM t", "only queries"},
       {"UPDATE t SET id = 1 / (id - 2)", "division by zero"},
-{"UPDATE t SET id = NULLIF(id, 2)", "can't be NULL"},
+      {"UPDATE t SET id = NULLIF(id, 2)", "can't be NULL"},
       {"UPDATE t SET x = 1", "there is no column 'x'"},
       {"UPDATE t SET id = x", "-ERR Column 'x' not found"},
       {"UPDATE t SET id = SUM(id)", "not being grouped"},

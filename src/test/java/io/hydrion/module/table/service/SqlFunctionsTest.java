@@ -46,7 +46,8 @@ class SqlFunctionsTest extends CommandTest {
         "SELECT NOW(), CURRENT_TIMESTAMP, CURRENT_DATE, COUNT(*) FROM t WHERE seen > NOW() -"
             + " INTERVAL '36 hours'";
     for (long recent : new long[] {2, 2, 0}) {
-      assertThat(sql(statement)).isEqualTo(list(now() + "+00", now() + "+00", now().substring(0, 10), recent));
+      assertThat(sql(statement))
+          .isEqualTo(list(now() + "+00", now() + "+00", now().substring(0, 10), recent));
       clock.advanceMillis(Times.DAY_MICROS / 1000 + 7);
     }
   }
@@ -136,8 +137,7 @@ class SqlFunctionsTest extends CommandTest {
   @Test
   void describeAndExplain_giveRows() {
     assertThat(sql("DESCRIBE \"t\";")).isEqualTo(list("id", "I64", "NO"));
-    assertThat(sql("desc SELECT MAX(seen) FROM t"))
-        .isEqualTo(list("max", "TIMESTAMP", "YES"));
+    assertThat(sql("desc SELECT MAX(seen) FROM t")).isEqualTo(list("max", "TIMESTAMP", "YES"));
     assertThat(sql("DESCRIBE u"))
         .isEqualTo("-ERR 'u' is not among the keys of the query (SQLSTATE 42P01)");
     assertThat(sql("EXPLAIN SELECT * FROM t WHERE id = ?", "2"))

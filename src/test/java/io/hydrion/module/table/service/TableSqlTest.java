@@ -162,7 +162,8 @@ class TableSqlTest extends CommandTest {
     // The low bytes of these two characters are CR and LF.
     assertThatThrownBy(() -> client.call("TABLE.QUERY", "1", "städte", "FILTER", "\"čĊ+OK\" = 1"))
         .isInstanceOfSatisfying(
-            CommandException.class, e -> assertThat(e.reply()).endsWith("+OK' not found in any table (SQLSTATE 42703)"));
+            CommandException.class,
+            e -> assertThat(e.reply()).endsWith("+OK' not found in any table (SQLSTATE 42703)"));
   }
 
   @Test

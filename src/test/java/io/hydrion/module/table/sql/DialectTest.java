@@ -17,7 +17,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Tests SQL statements that unmodified Calcite would interpret differently from PostgreSQL and DuckDB (decision 152).
+ * Tests SQL statements that unmodified Calcite would interpret differently from PostgreSQL and
+ * DuckDB (decision 152).
  */
 class DialectTest {
   private static final String TABLES =

@@ -32,7 +32,10 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** The same tables in our engine and in DuckDB, which judges the SQL that PostgreSQL lacks, and the tests that may not start a program. */
+/**
+ * The same tables in our engine and in DuckDB, which judges the SQL that PostgreSQL lacks, and the
+ * tests that may not start a program.
+ */
 public class Duck implements AutoCloseable {
   private final Connection connection = DriverManager.getConnection("jdbc:duckdb:");
   private final Statement duck = connection.createStatement();
@@ -158,8 +161,10 @@ public class Duck implements AutoCloseable {
         for (Vector column : page.columns()) {
           boolean isNull = column.isNull(i);
           // DuckDB gives no zone to some results that have one in PostgreSQL.
-Vector plain = column.type().equals(Type.TIMESTAMPTZ) ? column.as(Type.TIMESTAMP) : column;
-String value = isNull ? "null" : new String(ValueText.format(plain, i), StandardCharsets.UTF_8);
+          Vector plain =
+              column.type().equals(Type.TIMESTAMPTZ) ? column.as(Type.TIMESTAMP) : column;
+          String value =
+              isNull ? "null" : new String(ValueText.format(plain, i), StandardCharsets.UTF_8);
           row.append(text(value, !isNull && column.type().isNumber())).append('|');
         }
         rows.add(row.toString());

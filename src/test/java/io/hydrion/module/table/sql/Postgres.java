@@ -1,51 +1,64 @@
 package io.hydrion.module.table.sql;
-import java.sql.SQLException;
-import java.io.IOException;
-import io.hydrion.testing.TestPorts;
-import java.util.stream.Stream;
-import io.hydrion.module.table.data.PostgresType;
-import java.util.ArrayList;
-import java.nio.file.Path;
-import io.hydrion.module.table.format.CsvWriter;
-import java.util.Comparator;
-import io.hydrion.module.table.data.Type;
-import io.hydrion.module.table.Column;
-import java.util.HexFormat;
-import io.hydrion.module.table.Table;
-import java.sql.ResultSet;
-import java.io.BufferedReader;
-import java.util.Collections;
-import java.sql.DriverManager;
-import java.nio.charset.StandardCharsets;
-import java.util.Locale;
-import java.time.LocalDateTime;
-import io.hydrion.module.table.cpu.CpuEngine;
-import io.hydrion.module.table.plan.Plan;
-import java.io.ByteArrayOutputStream;
-import java.util.StringJoiner;
-import java.time.OffsetDateTime;
-import java.util.Map;
-import java.nio.file.Files;
-import java.io.ByteArrayInputStream;
-import java.util.List;
-import java.util.TreeMap;
-import static org.assertj.core.api.Assertions.assertThat;
-import org.postgresql.PGConnection;
-import java.sql.Statement;
-import java.sql.Connection;
-import java.sql.Timestamp;
-import java.sql.ResultSetMetaData;
-import io.hydrion.testing.Program;
-import io.hydrion.module.table.cpu.Query;
-import java.util.Random;
 
-/** A real PostgreSQL with the same tables as a {@link SqlPort}, which judges that port's answers. */
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.module.table.Column;
+import io.hydrion.module.table.Table;
+import io.hydrion.module.table.cpu.CpuEngine;
+import io.hydrion.module.table.cpu.Query;
+import io.hydrion.module.table.data.PostgresType;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.format.CsvWriter;
+import io.hydrion.module.table.plan.Plan;
+import io.hydrion.testing.Program;
+import io.hydrion.testing.TestPorts;
+import java.io.BufferedReader;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.ResultSet;
+import java.sql.ResultSetMetaData;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.sql.Timestamp;
+import java.time.LocalDateTime;
+import java.time.OffsetDateTime;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Random;
+import java.util.StringJoiner;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.postgresql.PGConnection;
+
+/**
+ * A real PostgreSQL with the same tables as a {@link SqlPort}, which judges that port's answers.
+ */
 final class Postgres implements AutoCloseable {
-  /** Zones with summer time in each hemisphere, one whose clocks changed at midnight, and odd offsets. */
-  static final List<String> ZONES = List.of("UTC", "Europe/Berlin", "America/Sao_Paulo", "Asia/Kolkata", "Australia/Lord_Howe", "-7");
+  /**
+   * Zones with summer time in each hemisphere, one whose clocks changed at midnight, and odd
+   * offsets.
+   */
+  static final List<String> ZONES =
+      List.of(
+          "UTC", "Europe/Berlin", "America/Sao_Paulo", "Asia/Kolkata", "Australia/Lord_Howe", "-7");
 
   /** What became of a statement. If both accept it and the answers differ, the test fails. */
-  enum Verdict { SAME, REFUSED, INVALID }
+  enum Verdict {
+    SAME,
+    REFUSED,
+    INVALID
+  }
 
   final Map<String, Table> tables = new TreeMap<>();
 
@@ -61,16 +74,40 @@ final class Postgres implements AutoCloseable {
     this.port = port;
     directory = Files.createTempDirectory("postgres");
     if (isRoot()) {
-      Files.setOwner(directory, directory.getFileSystem().getUserPrincipalLookupService().lookupPrincipalByName("nobody"));
+      Files.setOwner(
+          directory,
+          directory
+              .getFileSystem()
+              .getUserPrincipalLookupService()
+              .lookupPrincipalByName("nobody"));
     }
-    Process init = start(Program.INITDB, "-U", "judge", "--no-sync", "--locale=C.UTF-8", "--lc-collate=C");
+    Process init =
+        start(Program.INITDB, "-U", "judge", "--no-sync", "--locale=C.UTF-8", "--lc-collate=C");
     String output = new String(init.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
     assertThat(init.waitFor()).as(output).isZero();
     int number = TestPorts.free();
-    process = start(Program.POSTGRES, "-F", "-p", "" + number, "-k", "", "-h", "127.0.0.1", "--jit=off", "--log_min_messages=log", "--log_min_error_statement=panic");
+    process =
+        start(
+            Program.POSTGRES,
+            "-F",
+            "-p",
+            "" + number,
+            "-k",
+            "",
+            "-h",
+            "127.0.0.1",
+            "--jit=off",
+            "--log_min_messages=log",
+            "--log_min_error_statement=panic");
     BufferedReader log = process.inputReader(StandardCharsets.UTF_8);
-    assertThat(log.lines().anyMatch(line -> line.contains("ready to accept connections"))).as("PostgreSQL has started").isTrue();
-    connection = DriverManager.getConnection("jdbc:postgresql://127.0.0.1:" + number + "/postgres?user=judge&preferQueryMode=simple");
+    assertThat(log.lines().anyMatch(line -> line.contains("ready to accept connections")))
+        .as("PostgreSQL has started")
+        .isTrue();
+    connection =
+        DriverManager.getConnection(
+            "jdbc:postgresql://127.0.0.1:"
+                + number
+                + "/postgres?user=judge&preferQueryMode=simple");
   }
 
   private static boolean isRoot() {
@@ -81,11 +118,15 @@ final class Postgres implements AutoCloseable {
   private Process start(Program program, String... arguments) throws IOException {
     List<String> command = new ArrayList<>();
     if (isRoot()) {
-      command.addAll(Program.SETPRIV.command("--reuid=nobody", "--regid=nogroup", "--clear-groups").command());
+      command.addAll(
+          Program.SETPRIV.command("--reuid=nobody", "--regid=nogroup", "--clear-groups").command());
     }
     command.addAll(program.command("-D", directory.toString()).command());
     command.addAll(List.of(arguments));
-    return new ProcessBuilder(command).directory(directory.toFile()).redirectErrorStream(true).start();
+    return new ProcessBuilder(command)
+        .directory(directory.toFile())
+        .redirectErrorStream(true)
+        .start();
   }
 
   /** Runs a statement in PostgreSQL alone, and returns how many rows it has changed. */
@@ -113,15 +154,24 @@ final class Postgres implements AutoCloseable {
     StringJoiner columns = new StringJoiner(", ", " (", ")");
     for (Column column : table.schema().columns()) {
       Type type = column.type().equals(Type.BYTES) ? Type.TEXT : column.type();
-      columns.add(Duck.quoted(column.name()) + " " + (type.kind() == Type.Kind.DECIMAL ? type : PostgresType.of(type).typeName()));
+      columns.add(
+          Duck.quoted(column.name())
+              + " "
+              + (type.kind() == Type.Kind.DECIMAL ? type : PostgresType.of(type).typeName()));
     }
     change("DROP TABLE IF EXISTS " + name + "; CREATE TABLE " + name + columns);
     ByteArrayOutputStream csv = new ByteArrayOutputStream();
     CsvWriter.write(CpuEngine.execute(new Plan.Scan(name, table), Query.unlimited()), csv);
-    connection.unwrap(PGConnection.class).getCopyAPI().copyIn("COPY " + name + " FROM STDIN CSV HEADER", new ByteArrayInputStream(csv.toByteArray()));
+    connection
+        .unwrap(PGConnection.class)
+        .getCopyAPI()
+        .copyIn(
+            "COPY " + name + " FROM STDIN CSV HEADER", new ByteArrayInputStream(csv.toByteArray()));
     for (Column column : table.schema().columns()) {
       if (column.type().equals(Type.BYTES)) {
-        change("ALTER TABLE %s ALTER %s TYPE bytea USING convert_to(%<s, 'UTF8')".formatted(name, Duck.quoted(column.name())));
+        change(
+            "ALTER TABLE %s ALTER %s TYPE bytea USING convert_to(%<s, 'UTF8')"
+                .formatted(name, Duck.quoted(column.name())));
       }
     }
   }
@@ -137,7 +187,9 @@ final class Postgres implements AutoCloseable {
       return Verdict.INVALID;
     }
     try (Statement query = port.statement()) {
-      assertThat(answer(query.executeQuery(sql), isSorted)).as("%s, %s", port.setting, sql).isEqualTo(expected);
+      assertThat(answer(query.executeQuery(sql), isSorted))
+          .as("%s, %s", port.setting, sql)
+          .isEqualTo(expected);
       return Verdict.SAME;
     } catch (SQLException e) {
       assertThat(e.getSQLState()).as("%s: %s", sql, e).doesNotStartWith("08");
@@ -180,13 +232,20 @@ final class Postgres implements AutoCloseable {
 
   private static Object value(ResultSet row, int column, String type) throws SQLException {
     return switch (row.getObject(column)) {
-      case Timestamp time -> type.equals("timestamptz") ? row.getObject(column, OffsetDateTime.class).toInstant() : row.getObject(column, LocalDateTime.class);
+      case Timestamp time ->
+          type.equals("timestamptz")
+              ? row.getObject(column, OffsetDateTime.class).toInstant()
+              : row.getObject(column, LocalDateTime.class);
       case byte[] bytes -> HexFormat.of().formatHex(bytes);
-      // Decimals differ in their precision. The factor moves round numbers off the edges of rounding.
+      // Decimals differ in their precision. The factor moves round numbers off the edges of
+      // rounding.
       case Number number -> {
-  double value = number.doubleValue();
-  yield String.format(Locale.ROOT, Math.abs(value) < 1e6 ? "%.6e" : "%.10e", Math.abs(value) < 1e-9 ? 0 : value * (1 + Math.PI / 1e12));
-}
+        double value = number.doubleValue();
+        yield String.format(
+            Locale.ROOT,
+            Math.abs(value) < 1e6 ? "%.6e" : "%.10e",
+            Math.abs(value) < 1e-9 ? 0 : value * (1 + Math.PI / 1e12));
+      }
       case null, default -> row.getObject(column);
     };
   }

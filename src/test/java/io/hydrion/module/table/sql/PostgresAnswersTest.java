@@ -1,13 +1,14 @@
 package io.hydrion.module.table.sql;
-import java.sql.SQLException;
-import java.io.IOException;
-import org.junit.jupiter.api.Test;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.testing.Integration;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import io.hydrion.testing.Integration;
+import java.sql.SQLException;
 import java.util.List;
-import static org.assertj.core.api.Assertions.assertThat;
 import org.assertj.core.api.SoftAssertions;
+import org.junit.jupiter.api.Test;
 
 /** Compares chosen statements with a real PostgreSQL, in each of several time zones. */
 @Integration
@@ -15,12 +16,14 @@ class PostgresAnswersTest extends SqlPortFixture {
   @Test
   void statements_haveTheSameAnswersOrAreRefused() throws Exception {
     Postgres postgres = postgres();
-    List<String> lines = Files.readAllLines(Path.of("src/test/resources/table/postgres-answers.sql"));
+    List<String> lines =
+        Files.readAllLines(Path.of("src/test/resources/table/postgres-answers.sql"));
     SoftAssertions softly = new SoftAssertions();
     for (String zone : Postgres.ZONES) {
       postgres.set("DateStyle = 'ISO, MDY'");
       postgres.set("TIME ZONE '" + zone + "'");
-      for (String line : lines.stream().filter(line -> !line.isBlank() && !line.startsWith("--")).toList()) {
+      for (String line :
+          lines.stream().filter(line -> !line.isBlank() && !line.startsWith("--")).toList()) {
         softly.check(() -> run(postgres, line));
       }
       softly.assertAll();

@@ -1,17 +1,16 @@
 package io.hydrion.module.table.sql;
-import io.hydrion.module.table.sql.text.TypeNames;
-import io.hydrion.module.table.sql.text.SqlLexer;
-import io.hydrion.Hydrion;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
-import io.hydrion.module.table.data.Type;
-import io.hydrion.testing.CommandTest;
+import io.hydrion.module.table.sql.text.SqlLexer;
+import io.hydrion.module.table.sql.text.TypeNames;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
-import io.hydrion.util.Bytes;
-import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -19,15 +18,23 @@ import java.util.List;
 import java.util.Random;
 import java.util.StringJoiner;
 import org.junit.jupiter.api.Test;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatCode;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-/** Tests that random SQL statements, in random zones, change our tables as they change PostgreSQL's. */
+/**
+ * Tests that random SQL statements, in random zones, change our tables as they change PostgreSQL's.
+ */
 @Integration
 class RandomChangesTest extends SqlPortFixture {
   private static final List<String> TYPES =
-      List.of("INTEGER", "BIGINT", "DECIMAL(12,2)", "FLOAT8", "VARCHAR", "DATE", "TIMESTAMP", "TIMESTAMPTZ", "BOOL");
+      List.of(
+          "INTEGER",
+          "BIGINT",
+          "DECIMAL(12,2)",
+          "FLOAT8",
+          "VARCHAR",
+          "DATE",
+          "TIMESTAMP",
+          "TIMESTAMPTZ",
+          "BOOL");
 
   private void create(Postgres postgres, String name, Random random) throws SQLException {
     List<String> names = new ArrayList<>(RandomSql.NAMES);
@@ -68,17 +75,22 @@ class RandomChangesTest extends SqlPortFixture {
 
   private long compare(Postgres postgres, String change) throws SQLException {
     String table = change.replaceFirst("(?s)^(INSERT INTO|UPDATE|DELETE FROM) (.).*", "$2");
-long rows;
-try {
-  rows = postgres.change(change);
-} catch (SQLException e) {
-  // Any other error is about SQL that PostgreSQL lacks, or an overflow of its narrower types.
-  if (e.getSQLState().equals("23502")) {
-    assertThatThrownBy(() -> port.change(change), "%s", change).hasMessageContaining("can't be NULL");
+    long rows;
+    try {
+      rows = postgres.change(change);
+    } catch (SQLException e) {
+      // Any other error is about SQL that PostgreSQL lacks, or an overflow of its narrower types.
+      if (e.getSQLState().equals("23502")) {
+        assertThatThrownBy(() -> port.change(change), "%s", change)
+            .hasMessageContaining("can't be NULL");
+      }
+      return 0;
+    }
+    assertThatCode(() -> assertThat(port.change(change)).isEqualTo(rows))
+        .as(change)
+        .doesNotThrowAnyException();
+    assertThat(postgres.compare("SELECT * FROM " + table + " /* after " + change + " */", false))
+        .isEqualTo(Postgres.Verdict.SAME);
+    return rows;
   }
-  return 0;
-}
-assertThatCode(() -> assertThat(port.change(change)).isEqualTo(rows)).as(change).doesNotThrowAnyException();
-assertThat(postgres.compare("SELECT * FROM " + table + " /* after " + change + " */", false)).isEqualTo(Postgres.Verdict.SAME);
-return rows; }
 }

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
-import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.testing.NightlyRandom;
 import io.hydrion.testing.TestEffort;
@@ -25,9 +24,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Compares our engine with PostgreSQL on random queries written as people would, without parentheses or
- * quotes and with colliding names. Either engine may reject a query, but if both accept it, the
- * results must match.
+ * Compares our engine with PostgreSQL on random queries written as people would, without
+ * parentheses or quotes and with colliding names. Either engine may reject a query, but if both
+ * accept it, the results must match.
  */
 @NightlyRandom
 class RandomDialectTest extends SqlPortFixture {
@@ -229,21 +228,26 @@ class RandomDialectTest extends SqlPortFixture {
     for (int round = 0; round < TestEffort.times(1); round++) {
       random.setSeed(seed + round);
       Postgres postgres = postgres();
-addTables(postgres);
-for (int accepted = 0; accepted < QUERIES && invalid < 100 * QUERIES * (round + 1); accepted++) {
-  rules.put("word", List.of(words.get(random.nextInt(words.size()))));
-  
-  String sql = expand(rule, 0);
-  try {
-    switch (postgres.compare(sql, false)) {
-      case SAME -> equal++;
-      case REFUSED -> refused++;
-      case INVALID -> { invalid++; accepted--; }
-    }
-  } catch (AssertionError e) {
-    wrong.add("seed " + (seed + round) + ": " + e.getMessage());
-  }
-}
+      addTables(postgres);
+      for (int accepted = 0;
+          accepted < QUERIES && invalid < 100 * QUERIES * (round + 1);
+          accepted++) {
+        rules.put("word", List.of(words.get(random.nextInt(words.size()))));
+
+        String sql = expand(rule, 0);
+        try {
+          switch (postgres.compare(sql, false)) {
+            case SAME -> equal++;
+            case REFUSED -> refused++;
+            case INVALID -> {
+              invalid++;
+              accepted--;
+            }
+          }
+        } catch (AssertionError e) {
+          wrong.add("seed " + (seed + round) + ": " + e.getMessage());
+        }
+      }
     }
     System.out.printf("%s: %d equal, %d refused, %d invalid%n", rule, equal, refused, invalid);
     assertThat(wrong).isEmpty();

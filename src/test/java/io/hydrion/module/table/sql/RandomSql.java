@@ -14,8 +14,9 @@ import java.util.Random;
 import java.util.regex.Pattern;
 
 /**
- * Generates random queries that have one answer. PostgreSQL judges those that it accepts. For DuckDB, casts bridge the
- * intentional differences, and numbers stay small enough for both engines' types.
+ * Generates random queries that have one answer. PostgreSQL judges those that it accepts. For
+ * DuckDB, casts bridge the intentional differences, and numbers stay small enough for both engines'
+ * types.
  */
 final class RandomSql {
   /**
@@ -614,7 +615,9 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
   }
 
   private static Kind kind(Type type) {
-    return type.isInteger() ? Kind.I64 : type.isFloat() ? Kind.F64 : type.equals(Type.TIMESTAMPTZ) ? Kind.TIMESTAMP : type.kind();
+    return type.isInteger()
+        ? Kind.I64
+        : type.isFloat() ? Kind.F64 : type.equals(Type.TIMESTAMPTZ) ? Kind.TIMESTAMP : type.kind();
   }
 
   private Source from(int depth) {
@@ -1022,7 +1025,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
       case DECIMAL -> BigDecimal.valueOf(n, 2).toPlainString();
       case DATE -> "DATE '" + date + "'";
       case TIMESTAMP, TIMESTAMPTZ -> "TIMESTAMP '" + date + " 0" + (n & 3) + ":00:00'";
-      
+
       case TEXT ->
           any("'a'", "'abc'", "''", "'grün'", "'zebra'", "'the quick brown fox'", "'a '", "' '");
       case BYTES -> "CAST(" + any("'a'", "'abc'", "'zebra'") + " AS BYTEA)";
@@ -1112,7 +1115,10 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
             default ->
                 isExact
                     ? new Value("CAST(" + a + " AS FLOAT8)", Kind.F64, true)
-                    : new Value("(" + a + " / NULLIF(" + ofKind(columns, of.kind) + ", 0))", Kind.F64, false);
+                    : new Value(
+                        "(" + a + " / NULLIF(" + ofKind(columns, of.kind) + ", 0))",
+                        Kind.F64,
+                        false);
           };
       case DECIMAL ->
           switch (random.nextInt(7)) {
@@ -1213,9 +1219,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
       }
       case 5 ->
           new Value(
-              any(
-                              "REGEXP_FULL_MATCH(",
-                      either("REGEXP_LIKE(", "REGEXP_MATCHES("))
+              any("REGEXP_FULL_MATCH(", either("REGEXP_LIKE(", "REGEXP_MATCHES("))
                   + a
                   + ", "
                   + regex

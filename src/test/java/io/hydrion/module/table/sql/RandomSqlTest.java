@@ -1,8 +1,4 @@
 package io.hydrion.module.table.sql;
-import io.hydrion.module.table.cpu.CpuEngine;
-import io.hydrion.module.table.plan.Plan;
-import io.hydrion.module.table.cpu.Result;
-import io.hydrion.module.table.cpu.Query;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -11,14 +7,17 @@ import io.hydrion.module.table.RandomTables;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
+import io.hydrion.module.table.cpu.CpuEngine;
+import io.hydrion.module.table.cpu.Query;
+import io.hydrion.module.table.cpu.Result;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.RowFunction;
 import io.hydrion.module.table.expression.RowFunctions;
+import io.hydrion.module.table.plan.Plan;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
-import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.sql.SQLException;
 import java.util.ArrayList;
@@ -31,7 +30,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Compares the results of random queries on random tables with those of PostgreSQL, or of DuckDB for the SQL that only that has. */
+/**
+ * Compares the results of random queries on random tables with those of PostgreSQL, or of DuckDB
+ * for the SQL that only that has.
+ */
 class RandomSqlTest extends SqlPortFixture {
   /**
    * The names of the test tables, which collide with the aliases that Calcite generates for
@@ -41,12 +43,14 @@ class RandomSqlTest extends SqlPortFixture {
 
   @Test
   @Integration
-  void queries_haveTheAnswersOfPostgres() throws Exception { judge(30, RandomSql::query, random -> anyTypes(random, 0, 1, 40, 150, 2500));
+  void queries_haveTheAnswersOfPostgres() throws Exception {
+    judge(30, RandomSql::query, random -> anyTypes(random, 0, 1, 40, 150, 2500));
   }
 
   @Test
   @Integration
-  void functions_haveTheAnswersOfPostgres() throws Exception { judge(40, RandomSql::functions, random -> anyTypes(random, 20, 20, 20));
+  void functions_haveTheAnswersOfPostgres() throws Exception {
+    judge(40, RandomSql::functions, random -> anyTypes(random, 20, 20, 20));
   }
 
   @Test
@@ -59,19 +63,28 @@ class RandomSqlTest extends SqlPortFixture {
         random -> List.of(allTypes(random)));
   }
 
-  @Test @Integration
-void eachFunctionOfTheList_hasTheAnswersOfPostgres() throws Exception {
-  AtomicInteger next = new AtomicInteger();
-  judge(RandomSql.CALLS.size() / 2, sql -> sql.calls(next.getAndIncrement(), 1), random -> List.of(allTypes(random)));
-}
+  @Test
+  @Integration
+  void eachFunctionOfTheList_hasTheAnswersOfPostgres() throws Exception {
+    AtomicInteger next = new AtomicInteger();
+    judge(
+        RandomSql.CALLS.size() / 2,
+        sql -> sql.calls(next.getAndIncrement(), 1),
+        random -> List.of(allTypes(random)));
+  }
 
-@Test @Integration
-void framesAndStatistics_haveTheAnswersOfPostgres() throws Exception {
-  judge(20, RandomSql::analytics, random -> anyTypes(random, 1, 9, 60, 400));
-}
+  @Test
+  @Integration
+  void framesAndStatistics_haveTheAnswersOfPostgres() throws Exception {
+    judge(20, RandomSql::analytics, random -> anyTypes(random, 1, 9, 60, 400));
+  }
 
-@Test void rowFunctions_areAllInTheList() { for (RowFunction function : RowFunctions.ALL) { if (function.name().startsWith("$")) { continue; // an operator
-}
+  @Test
+  void rowFunctions_areAllInTheList() {
+    for (RowFunction function : RowFunctions.ALL) {
+      if (function.name().startsWith("$")) {
+        continue; // an operator
+      }
       assertThat(RandomSql.CALLS)
           .as(function.name())
           .anyMatch(call -> call[2].matches(".*\\b" + function.name() + "[(¦].*"));
@@ -118,72 +131,81 @@ void framesAndStatistics_haveTheAnswersOfPostgres() throws Exception {
           """)
   @Integration
   void castsOfTexts_haveTheAnswersOfPostgres(String types, String form) throws Exception {
-  Random random = new Random(TestSeed.get());
-  Postgres postgres = postgres();
-  int same = 0;
-  for (int i = TestEffort.times(8); i > 0; i--) {
-    postgres.set("DateStyle = 'ISO, " + List.of("MDY", "DMY", "YMD").get(i % 3) + "'");
-    postgres.setZone(random);
-    for (int texts = 0; texts < 20; texts++) {
-      StringBuilder text = new StringBuilder();
-      for (String part : form.split(" ", -1)) {
-        String[] choices = part.split(",", -1);
-        text.append(choices[random.nextInt(choices.length)].replace('␣', ' '));
-      }
-      String[] all = types.split(";", -1);
-      String sql = "SELECT CAST('" + text + "' AS " + all[random.nextInt(all.length)] + ")::TEXT";
-      same += postgres.compare(sql, true) == Postgres.Verdict.SAME ? 1 : 0;
-    }
-  }
-  assertThat(same).isGreaterThan(TestEffort.times(8));
-}
-
-/** Draws queries until PostgreSQL has accepted enough of them, and compares each in a random zone. */
-private void judge(int count, Function<RandomSql, RandomSql.Query> queries, Function<Random, List<Table>> tables) throws Exception {
-  List<String> wrong = new ArrayList<>();
-  List<String> refused = new ArrayList<>();
-  for (int round = 0; round < TestEffort.times(1); round++) {
-    long seed = TestSeed.get() + round;
-    Random random = new Random(seed);
+    Random random = new Random(TestSeed.get());
     Postgres postgres = postgres();
-    for (Table table : tables.apply(random)) {
-      postgres.add(TABLES.get(postgres.tables.size()), withZones(table, random));
-    }
-    RandomSql generator = new RandomSql(random, postgres.tables);
-    for (int i = 0; i < count; i++) {
+    int same = 0;
+    for (int i = TestEffort.times(8); i > 0; i--) {
+      postgres.set("DateStyle = 'ISO, " + List.of("MDY", "DMY", "YMD").get(i % 3) + "'");
       postgres.setZone(random);
-      try {
-        RandomSql.Query query;
-        Postgres.Verdict verdict;
-        int attempts = 0;
-        do {
-          assertThat(attempts++).as(postgres.error).isLessThan(1000);
-          query = queries.apply(generator);
-          verdict = postgres.compare(query.ours(), query.isSorted());
-        } while (verdict == Postgres.Verdict.INVALID);
-        if (verdict == Postgres.Verdict.REFUSED) { refused.add(postgres.error + ": " + query.ours()); }
-      } catch (AssertionError e) {
-        wrong.add("seed " + seed + ": " + e.getMessage());
+      for (int texts = 0; texts < 20; texts++) {
+        StringBuilder text = new StringBuilder();
+        for (String part : form.split(" ", -1)) {
+          String[] choices = part.split(",", -1);
+          text.append(choices[random.nextInt(choices.length)].replace('␣', ' '));
+        }
+        String[] all = types.split(";", -1);
+        String sql = "SELECT CAST('" + text + "' AS " + all[random.nextInt(all.length)] + ")::TEXT";
+        same += postgres.compare(sql, true) == Postgres.Verdict.SAME ? 1 : 0;
       }
     }
+    assertThat(same).isGreaterThan(TestEffort.times(8));
   }
-  assertThat(wrong).isEmpty();
-  assertThat(refused).hasSizeLessThanOrEqualTo(TestEffort.times(count) / 10);
-}
 
-/** Makes about half of a table's TIMESTAMP columns a TIMESTAMPTZ. */
-private static Table withZones(Table table, Random random) {
-  Schema.Builder schema = Schema.builder();
-  for (Column column : table.schema().columns()) {
-    boolean hasZone = column.type().equals(Type.TIMESTAMP) && random.nextBoolean();
-    schema.add(column.name(), hasZone ? Type.TIMESTAMPTZ : column.type(), column.nullable());
+  /**
+   * Draws queries until PostgreSQL has accepted enough of them, and compares each in a random zone.
+   */
+  private void judge(
+      int count, Function<RandomSql, RandomSql.Query> queries, Function<Random, List<Table>> tables)
+      throws Exception {
+    List<String> wrong = new ArrayList<>();
+    List<String> refused = new ArrayList<>();
+    for (int round = 0; round < TestEffort.times(1); round++) {
+      long seed = TestSeed.get() + round;
+      Random random = new Random(seed);
+      Postgres postgres = postgres();
+      for (Table table : tables.apply(random)) {
+        postgres.add(TABLES.get(postgres.tables.size()), withZones(table, random));
+      }
+      RandomSql generator = new RandomSql(random, postgres.tables);
+      for (int i = 0; i < count; i++) {
+        postgres.setZone(random);
+        try {
+          RandomSql.Query query;
+          Postgres.Verdict verdict;
+          int attempts = 0;
+          do {
+            assertThat(attempts++).as(postgres.error).isLessThan(1000);
+            query = queries.apply(generator);
+            verdict = postgres.compare(query.ours(), query.isSorted());
+          } while (verdict == Postgres.Verdict.INVALID);
+          if (verdict == Postgres.Verdict.REFUSED) {
+            refused.add(postgres.error + ": " + query.ours());
+          }
+        } catch (AssertionError e) {
+          wrong.add("seed " + seed + ": " + e.getMessage());
+        }
+      }
+    }
+    assertThat(wrong).isEmpty();
+    assertThat(refused).hasSizeLessThanOrEqualTo(TestEffort.times(count) / 10);
   }
-  Rows rows = new Rows(schema.build());
-  for (Result.Page page : CpuEngine.execute(new Plan.Scan("", table), Query.unlimited()).pages()) {
-    for (int i = 0; i < page.columns().size(); i++) { rows.column(i).append(page.columns().get(i).as(rows.column(i).type())); }
+
+  /** Makes about half of a table's TIMESTAMP columns a TIMESTAMPTZ. */
+  private static Table withZones(Table table, Random random) {
+    Schema.Builder schema = Schema.builder();
+    for (Column column : table.schema().columns()) {
+      boolean hasZone = column.type().equals(Type.TIMESTAMP) && random.nextBoolean();
+      schema.add(column.name(), hasZone ? Type.TIMESTAMPTZ : column.type(), column.nullable());
+    }
+    Rows rows = new Rows(schema.build());
+    for (Result.Page page :
+        CpuEngine.execute(new Plan.Scan("", table), Query.unlimited()).pages()) {
+      for (int i = 0; i < page.columns().size(); i++) {
+        rows.column(i).append(page.columns().get(i).as(rows.column(i).type()));
+      }
+    }
+    return Table.empty(rows.schema()).with(rows);
   }
-  return Table.empty(rows.schema()).with(rows);
-}
 
   private static Table allTypes(Random random) {
     return new RandomTables(random).fill(Table.empty(schema(random, RandomTables.TYPES)), 60);
@@ -197,7 +219,8 @@ private static Table withZones(Table table, Random random) {
 
   @Test
   @Integration
-  void correlatedSubqueries_haveTheAnswersOfPostgres() throws Exception { judge(50, RandomSql::correlated, random -> integers(random, 0, 1, 4, 7, 9));
+  void correlatedSubqueries_haveTheAnswersOfPostgres() throws Exception {
+    judge(50, RandomSql::correlated, random -> integers(random, 0, 1, 4, 7, 9));
   }
 
   private static Schema schema(Random random, List<Type> types) {

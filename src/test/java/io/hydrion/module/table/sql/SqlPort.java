@@ -1,5 +1,4 @@
 package io.hydrion.module.table.sql;
-import java.time.LocalDateTime;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -27,6 +26,7 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.sql.Timestamp;
+import java.time.LocalDateTime;
 import java.time.OffsetDateTime;
 import java.util.ArrayList;
 import java.util.List;
@@ -44,8 +44,8 @@ final class SqlPort implements AutoCloseable {
 
   private int statements;
 
-/** The setting that was changed last. */
-String setting = "";
+  /** The setting that was changed last. */
+  String setting = "";
 
   SqlPort(Path directory) throws SQLException {
     int port = TestPorts.free();
@@ -59,19 +59,22 @@ String setting = "";
   }
 
   /** Changes a setting of all connections. */
-void set(String assignment) throws SQLException {
-  setting = assignment;
-  for (int i = 0; i < connections.size(); i++) { change("SET " + assignment); }
-}
+  void set(String assignment) throws SQLException {
+    setting = assignment;
+    for (int i = 0; i < connections.size(); i++) {
+      change("SET " + assignment);
+    }
+  }
 
-Statement statement() throws SQLException {
+  Statement statement() throws SQLException {
     Statement statement = connections.get(statements++ % connections.size()).createStatement();
     statement.setEscapeProcessing(false);
     return statement;
   }
 
   /** Returns a {@link Duck} that also runs each query through this port, and compares the rows. */
-  Duck newDuck() throws SQLException { set("TIME ZONE 'UTC'");
+  Duck newDuck() throws SQLException {
+    set("TIME ZONE 'UTC'");
     return new Duck() {
       @Override
       void add(String name, Table table) throws IOException, SQLException {
@@ -134,7 +137,10 @@ Statement statement() throws SQLException {
   private static Object value(ResultSet row, int column) throws SQLException {
     return switch (row.getObject(column)) {
       case Timestamp time ->
-          Timestamp.valueOf(row.getMetaData().getColumnTypeName(column).equals("timestamptz") ? row.getObject(column, OffsetDateTime.class).toLocalDateTime() : row.getObject(column, LocalDateTime.class));
+          Timestamp.valueOf(
+              row.getMetaData().getColumnTypeName(column).equals("timestamptz")
+                  ? row.getObject(column, OffsetDateTime.class).toLocalDateTime()
+                  : row.getObject(column, LocalDateTime.class));
       case byte[] bytes -> new String(bytes, StandardCharsets.UTF_8);
       case null, default -> row.getObject(column);
     };

@@ -1,4 +1,5 @@
 package io.hydrion.module.table.sql;
+
 import java.io.IOException;
 import java.nio.file.Path;
 import java.sql.SQLException;
@@ -7,7 +8,10 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Gives the tests of a class one server with a PostgreSQL port, and a real PostgreSQL to those that ask. */
+/**
+ * Gives the tests of a class one server with a PostgreSQL port, and a real PostgreSQL to those that
+ * ask.
+ */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 abstract class SqlPortFixture {
   SqlPort port;
@@ -31,6 +35,12 @@ abstract class SqlPortFixture {
 
   @AfterAll
   void stop() throws IOException, SQLException {
-    try { port.close(); } finally { if (postgres != null) { postgres.close(); } }
+    try {
+      port.close();
+    } finally {
+      if (postgres != null) {
+        postgres.close();
+      }
+    }
   }
 }

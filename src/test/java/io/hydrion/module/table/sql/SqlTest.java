@@ -203,7 +203,8 @@ class SqlTest {
         "SELECT UPPER(name), LOWER(name), CHAR_LENGTH(name), SUBSTRING(name, 2, 2) FROM people",
         "SELECT SUBSTRING(name FROM 2), TRIM('  x '), REPLACE(name, 'a', 'oo') FROM people",
         "SELECT pay + 1, pay - rank, pay * 1.1, pay / 3, -pay, rank / 2, rank % 2 FROM people",
-        "SELECT ABS(score), FLOOR(score), CEIL(score), ROUND(score + 0.1), ROUND(pay, 1) FROM people",
+        "SELECT ABS(score), FLOOR(score), CEIL(score), ROUND(score + 0.1), ROUND(pay, 1) FROM"
+            + " people",
         "SELECT SQRT(pay), EXP(rank), LN(pay), LOG10(pay), POWER(rank, 2) FROM people WHERE pay >"
             + " 0",
         "SELECT CAST(pay AS INTEGER), CAST(rank AS VARCHAR), CAST('12' AS BIGINT) FROM people",
@@ -262,8 +263,7 @@ class SqlTest {
         "SELECT id FROM people WHERE born IN ('1990-02-28', '2000-01-01')",
         "SELECT CAST(2.7 AS INT), CAST(1.25 AS DECIMAL(5, 1)), CAST(0.5 AS VARCHAR), CAST(TRUE AS"
             + " TEXT)",
-        "SELECT CAST(x AS INT), CAST('abc' AS VARCHAR(3)) FROM (SELECT 2.7"
-            + " x)",
+        "SELECT CAST(x AS INT), CAST('abc' AS VARCHAR(3)) FROM (SELECT 2.7" + " x)",
         "SELECT LENGTH(name), SUBSTR(name, 2, 1), CONCAT(name, '-', name) FROM people;",
         "SELECT name ILIKE 'a%A', name NOT ILIKE 'b%', STARTS_WITH(name, 'B'), ENDS_WITH(name, 'd')"
             + " FROM people",

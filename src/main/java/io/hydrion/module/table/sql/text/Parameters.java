@@ -33,8 +33,11 @@ public final class Parameters {
   private final @Nullable Type[] implied;
   private boolean isCountChecked;
 
-/** For a view's query, the settings with which it must read its constants as the default ones do. Otherwise null. */
-private @Nullable TimeSettings viewSettings;
+  /**
+   * For a view's query, the settings with which it must read its constants as the default ones do.
+   * Otherwise null.
+   */
+  private @Nullable TimeSettings viewSettings;
 
   /**
    * Creates the parameters.
@@ -68,28 +71,33 @@ private @Nullable TimeSettings viewSettings;
   public Parameters with(List<String> texts) {
     Parameters other = of(texts);
     Parameters copy = new Parameters(other.values, other.declared, false, settings);
-copy.viewSettings = viewSettings;
-return copy; }
-
-/**
- * Returns the settings for the query of a view. Its constants must not change their meaning with the reader's settings, so they are always read with the default ones.
- *
- * @param isNew whether the view is being created, so that a constant which means something else in this session is refused
- */
-public Parameters forView(boolean isNew) {
-  Parameters view = with(List.of());
-  view.viewSettings = isNew ? settings : TimeSettings.DEFAULT;
-  return view;
-}
-
-/** Reads the text of a constant as a value of a type. */
-public Literal constant(String text, Type type) {
-  Literal value = SourceText.literal(text, type, viewSettings == null ? settings : viewSettings);
-  if (viewSettings != null && !value.equals(SourceText.literal(text, type, TimeSettings.DEFAULT))) {
-    throw SqlState.FEATURE_NOT_SUPPORTED.error("in a view, write a time with its year first and with its offset: '2026-03-04 10:00+01'");
+    copy.viewSettings = viewSettings;
+    return copy;
   }
-  return value;
-}
+
+  /**
+   * Returns the settings for the query of a view. Its constants must not change their meaning with
+   * the reader's settings, so they are always read with the default ones.
+   *
+   * @param isNew whether the view is being created, so that a constant which means something else
+   *     in this session is refused
+   */
+  public Parameters forView(boolean isNew) {
+    Parameters view = with(List.of());
+    view.viewSettings = isNew ? settings : TimeSettings.DEFAULT;
+    return view;
+  }
+
+  /** Reads the text of a constant as a value of a type. */
+  public Literal constant(String text, Type type) {
+    Literal value = SourceText.literal(text, type, viewSettings == null ? settings : viewSettings);
+    if (viewSettings != null
+        && !value.equals(SourceText.literal(text, type, TimeSettings.DEFAULT))) {
+      throw SqlState.FEATURE_NOT_SUPPORTED.error(
+          "in a view, write a time with its year first and with its offset: '2026-03-04 10:00+01'");
+    }
+    return value;
+  }
 
   public TimeSettings settings() {
     return settings;
@@ -210,6 +218,8 @@ public Literal constant(String text, Type type) {
     }
     return declared.get(index) == Type.Kind.BYTES
         ? new Literal(type, value)
-        : type.isTime() ? constant(Bytes.string(value), type) : SourceText.value(value, type, settings);
+        : type.isTime()
+            ? constant(Bytes.string(value), type)
+            : SourceText.value(value, type, settings);
   }
 }
