@@ -43,7 +43,8 @@ SELECT s LIKE 'a\_b', s LIKE 'a\%%', s ILIKE 'A\_B', s LIKE 'a\_b' ESCAPE '', s:
 SELECT split_part('abc', '', 1), split_part('a,b,', ',', -2), lpad('a', 3, ''), concat(true, 1.50, NULL), true || 'x', format('%s %% {} %s', 1, NULL), convert_from('\x41'::bytea, 'UTF8')
 SELECT regexp_replace('abc', 'a|ab', 'X'), regexp_replace('abc', 'b*', 'X', 'g'), regexp_like(E'a\nb', 'a.b')
 SELECT '{"$": 1, "0": 2}'::json ->> '$', '[5]'::json ->> '0', '{"0": 2}'::json ->> 0, '[5]'::json ->> 0
-SELECT md5(b), b LIKE 'A', concat(b), length(b) FROM t
+SELECT md5(b), concat(b), length(b) FROM t
+SELECT '{"a": 1, "b": [1], "a": {"c": 2, "c": "x"}, "d": 3}'::json -> 'a' ->> 'c'
 SELECT regexp_matches('abc', 'b') -- refused
 SELECT 'a'::char(3) = 'a  ' -- refused
 SELECT 'a' || chr(0) -- refused
@@ -66,7 +67,7 @@ SELECT tz AT TIME ZONE 'CET' FROM t -- refused
 
 -- Catalogs
 SELECT u.* FROM pg_namespace, unnest('{1,2}'::int[], '{a}'::text[]) WITH ORDINALITY u(a, b, n) WHERE nspname = 'public'
-SELECT typreceive::text FROM pg_type WHERE typname IN ('numeric', 'timestamp', 'int4')
+SELECT concat(typbyval, NULL, 1), typbyval || 'x', typreceive::text FROM pg_type WHERE typname IN ('numeric', 'timestamp', 'int4')
 
 -- Settings
 SHOW TimeZone

@@ -57,7 +57,7 @@ final class CallCompiler {
         VARIADIC.contains(name)
             ? List.of(array(given))
             : VARIADIC_TEXT.contains(name)
-                ? List.of(array(castAll(given, CatalogType.TEXT)))
+                ? List.of(array(given.stream().map(each -> text(name, each)).toList()))
                 : given;
     for (Routine routine : CatalogDefinitions.get().functions.getOrDefault(name, List.of())) {
       if (accepts(routine.parameters(), arguments)) {
@@ -70,6 +70,14 @@ final class CallCompiler {
     throw SqlState.UNDEFINED_FUNCTION.error(
         "a catalog query has no function or operator %s(%s)",
         name, given.stream().map(each -> each.type().sqlName()).collect(joining(", ")));
+  }
+
+  /** Converts an argument of a function of texts. CONCAT writes a boolean as t or f. */
+  private Scalar text(String function, Scalar argument) {
+    Scalar text = cast(argument, CatalogType.TEXT);
+    return function.startsWith("concat") && argument.type().equals(CatalogType.BOOL)
+        ? compile("left", List.of(text, new Scalar(CatalogType.INT4, () -> 1L)), null)
+        : text;
   }
 
   private static boolean accepts(List<CatalogType> parameters, List<Scalar> arguments) {

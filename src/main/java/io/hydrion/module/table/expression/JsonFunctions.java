@@ -46,33 +46,56 @@ final class JsonFunctions {
    *     null
    */
   static @Nullable String extract(String json, String path, boolean unquotes) {
-    return extract(json, steps(path), unquotes);
-  }
-
-  /** Returns a member of an object, whatever its name looks like, or null if there is none. */
-  static @Nullable String member(String json, String name, boolean unquotes) {
-    return extract(json, List.of(new Step(name, true, false)), unquotes);
-  }
-
-  private static @Nullable String extract(String json, List<Step> steps, boolean unquotes) {
+    List<Step> steps = steps(path);
     try (JsonParser parser = FACTORY.createParser(json.toCharArray())) {
       boolean isFound = parser.nextToken() != null;
       for (Step step : steps) {
         isFound = isFound && enter(parser, step);
       }
-      if (!isFound || (unquotes && parser.hasToken(JsonToken.VALUE_NULL))) {
-        return null;
-      } else if (parser.currentToken().isScalarValue()
-          && (unquotes || !parser.hasToken(JsonToken.VALUE_STRING))) {
-        return parser.getText();
-      }
-      int start = (int) parser.currentTokenLocation().getCharOffset();
-      parser.skipChildren().finishToken();
-      return json.substring(start, (int) parser.currentLocation().getCharOffset());
+      return isFound ? value(parser, json, unquotes) : null;
     } catch (IOException e) {
-      throw SqlState.INVALID_TEXT_REPRESENTATION.error(
-          "'%s' is not valid JSON: test it with JSON_VALID", Printable.abbreviate(json, 60));
+      throw invalid(json);
     }
+  }
+
+  /**
+   * Returns a member of an object, whatever its name looks like, or null if there is none. As in
+   * PostgreSQL, the last one counts if several have the name.
+   */
+  static @Nullable String member(String json, String name, boolean unquotes) {
+    try (JsonParser parser = FACTORY.createParser(json.toCharArray())) {
+      String last = null;
+      boolean isObject = parser.nextToken() == JsonToken.START_OBJECT;
+      while (isObject && !parser.nextValue().isStructEnd()) {
+        if (name.equals(parser.currentName())) {
+          last = value(parser, json, unquotes);
+        } else {
+          parser.skipChildren();
+        }
+      }
+      return last;
+    } catch (IOException e) {
+      throw invalid(json);
+    }
+  }
+
+  /** Reads the value that begins at the current token. */
+  private static @Nullable String value(JsonParser parser, String json, boolean unquotes)
+      throws IOException {
+    if (unquotes && parser.hasToken(JsonToken.VALUE_NULL)) {
+      return null;
+    } else if (parser.currentToken().isScalarValue()
+        && (unquotes || !parser.hasToken(JsonToken.VALUE_STRING))) {
+      return parser.getText();
+    }
+    int start = (int) parser.currentTokenLocation().getCharOffset();
+    parser.skipChildren().finishToken();
+    return json.substring(start, (int) parser.currentLocation().getCharOffset());
+  }
+
+  private static TableException invalid(String json) {
+    return SqlState.INVALID_TEXT_REPRESENTATION.error(
+        "'%s' is not valid JSON: test it with JSON_VALID", Printable.abbreviate(json, 60));
   }
 
   private static List<Step> steps(String path) {

@@ -11,6 +11,7 @@ import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.Explain;
@@ -60,6 +61,10 @@ class CpuEngineTest {
     return new Filter(plan, ExpressionParser.parse(condition, plan::column));
   }
 
+  private static Expression parse(String condition) {
+    return ExpressionParser.parse(condition, scan()::column);
+  }
+
   private static Reason reasonOf(Plan plan, Query query) {
     try {
       CpuEngine.execute(plan, query);
@@ -79,10 +84,10 @@ class CpuEngineTest {
         List.of(
             scan(),
             new Filter(
-                where(scan(), "id < part"),
+                scan(),
                 Expressions.and(
-                    Collections.nCopies(
-                        500, ExpressionParser.parse("id + id >= id", scan()::column)))),
+                    Expressions.and(Collections.nCopies(500, parse("id + id >= id"))),
+                    parse("id < part"))),
             new Distinct(scan()),
             where(scan(), "length(replace('" + "x".repeat(2000) + "', 'x', cast(id AS TEXT))) < 0"),
             new Sort(scan(), List.of(SortKey.ascending(scan().column("id")))),

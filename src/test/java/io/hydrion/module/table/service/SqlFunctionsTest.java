@@ -122,7 +122,7 @@ class SqlFunctionsTest extends CommandTest {
       assertThat(run(command, "0", "SELECT 1 + 1"))
           .isEqualTo(list(list("?column?"), list("I32"), list(list(2L))));
     }
-    String series = "SELECT n, n * n, '" + "x".repeat(200) + "' FROM RANGE(?) n";
+    String series = "SELECT n, n * n AS square, '" + "x".repeat(200) + "' FROM RANGE(?) n";
     assertThat(run("TABLE.SQL", "0", "INTO", "squares", series, "PARAMS", "1", "70000"))
         .isEqualTo(70_000L);
     assertThat(run("TABLE.EXPLAIN", "0", "SQL", "SELECT 1")).asString().contains("Scan");
