@@ -8,7 +8,7 @@ import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.rel.type.RelDataTypeFactory;
 import org.apache.calcite.sql.SqlCallBinding;
 import org.apache.calcite.sql.SqlCharStringLiteral;
-import org.apache.calcite.sql.SqlLiteral;
+import org.apache.calcite.sql.SqlIdentifier;
 import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlNodeList;
 import org.apache.calcite.sql.SqlNumericLiteral;
@@ -66,15 +66,26 @@ final class Coercion extends TypeCoercionImpl {
     return true;
   }
 
-  /** As in PostgreSQL, several constants after IN take the type of a REAL, though one does not. */
+  /**
+   * As in PostgreSQL, the values after IN that are not columns share one type with the left side,
+   * if there are several. That decides how a number beside a REAL, or the text of a time, is read.
+   */
   @Override
   public boolean inOperationCoercion(SqlCallBinding call) {
-    if (call.operand(1) instanceof SqlNodeList list
-        && call.getOperandType(0).getSqlTypeName() == SqlTypeName.REAL
-        && list.stream().filter(SqlLiteral.class::isInstance).count() > 1) {
-      for (int i = 0; i < list.size(); i++) {
-        if (list.get(i) instanceof SqlNumericLiteral number) {
-          list.set(i, Operators.cast(number, Type.F32, number.getParserPosition()));
+    if (call.operand(1) instanceof SqlNodeList list) {
+      List<SqlNode> values = list.stream().filter(v -> !(v instanceof SqlIdentifier)).toList();
+      List<RelDataType> types = new ArrayList<>(List.of(call.getOperandType(0)));
+      values.stream()
+          .filter(value -> !(value instanceof SqlCharStringLiteral))
+          .forEach(value -> types.add(validator.deriveType(call.getScope(), value)));
+      boolean isReal = types.getFirst().getSqlTypeName() == SqlTypeName.REAL;
+      RelDataType time = SqlTypes.widestTime(types);
+      for (int i = 0; values.size() > 1 && i < list.size(); i++) {
+        SqlNode value = list.get(i);
+        if (isReal && value instanceof SqlNumericLiteral) {
+          list.set(i, Operators.cast(value, Type.F32, value.getParserPosition()));
+        } else if (time != null && value instanceof SqlCharStringLiteral) {
+          list.set(i, Operators.cast(value, SqlTypes.of(time), value.getParserPosition()));
         }
       }
     }
