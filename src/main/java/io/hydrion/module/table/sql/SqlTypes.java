@@ -147,7 +147,7 @@ final class SqlTypes extends SqlTypeFactoryImpl {
   static @Nullable RelDataType widestTime(List<RelDataType> types) {
     return types.stream().allMatch(type -> TIMES.contains(type.getSqlTypeName()))
         ? types.stream()
-            .max(Comparator.comparing(type -> TIMES.indexOf(type.getSqlTypeName())))
+            .max(Comparator.comparingInt(type -> TIMES.indexOf(type.getSqlTypeName())))
             .orElse(null)
         : null;
   }
