@@ -58,7 +58,7 @@ public final class SelfTest {
       Schema.builder()
           .column("id", Type.I64)
           .nullable("few", Type.I64)
-          .column("some", Type.I64)
+          .column("several", Type.I64)
           .column("many", Type.I64)
           .column("medium", Type.I64)
           .nullable("wide", Type.I64)
@@ -75,7 +75,7 @@ public final class SelfTest {
    */
   private static final String[] EXPRESSIONS = {
     "id * 3 - run + medium",
-    "d * 2 + f - some / d",
+    "d * 2 + f - several * d / 7",
     "CASE WHEN few IS NULL OR (d <= f AND NOT sparse = 0) THEN wide ELSE many END",
     "UPPER(word)"
   };
@@ -140,10 +140,10 @@ public final class SelfTest {
   private void checkAll() throws DeviceException {
     Plan table = new Scan("t", table());
     check("few groups, combined in warps", () -> groups(table, "few"));
-    check("groups in shared memory", () -> groups(table, "some"));
+    check("groups in shared memory", () -> groups(table, "several"));
     check("groups in a hash table", () -> groups(table, "many"));
-    check("a sort", () -> sort(filter(table, "word LIKE '%1%' OR some < 200")));
-    check("a filter and a projection", () -> projection(filter(table, "some > 50")));
+    check("a sort", () -> sort(filter(table, "word LIKE '%1%' OR several < 200")));
+    check("a filter and a projection", () -> projection(filter(table, "several > 50")));
     check("a join with several matches", () -> groups(join(table), "few"));
     check("bit packing", () -> packing(false));
     check("delta coding", () -> packing(true));
@@ -218,11 +218,11 @@ public final class SelfTest {
   private static Plan join(Plan table) {
     Plan some = filter(table, "id < 2000");
     Plan right =
-        new Project(some, List.of(some.column("some"), some.column("f")), List.of("key", "f"));
-    List<String> kept = List.of("few", "some", "wide");
+        new Project(some, List.of(some.column("several"), some.column("f")), List.of("key", "f"));
+    List<String> kept = List.of("few", "several", "wide");
     Plan every = filter(table, "medium < 6000");
     Plan left = new Project(every, kept.stream().map(name -> parse(every, name)).toList(), kept);
-    return Plan.Join.on(left, right, JoinKind.LEFT, List.of("some"), List.of("key"));
+    return Plan.Join.on(left, right, JoinKind.LEFT, List.of("several"), List.of("key"));
   }
 
   // ---- checks
