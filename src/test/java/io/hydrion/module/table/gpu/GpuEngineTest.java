@@ -245,7 +245,7 @@ class GpuEngineTest {
     assertSameOrder(some);
     assertSameOrder(new Limit(some, 5, 100));
     // For the last two expressions, the GPU runs only the filter.
-    for (String text : List.of("x * 2 + k", "d / k", "CAST(k AS TEXT)", "SQRT(d)")) {
+    for (String text : List.of("x * 2 + k", "d * k / 4", "CAST(k AS TEXT)", "SQRT(d)")) {
       Expression value = ExpressionParser.parse(text, some::column);
       Plan plan = new Project(some, List.of(value, some.column("id")), List.of("v", "id"));
       assertSameOrder(plan);
