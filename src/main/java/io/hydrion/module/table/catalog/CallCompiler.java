@@ -13,7 +13,9 @@ import io.hydrion.module.table.catalog.CatalogPlan.Scope;
 import io.hydrion.module.table.catalog.CatalogPlan.Variable;
 import io.hydrion.module.table.catalog.CatalogSyntax.Term;
 import io.hydrion.module.table.catalog.CatalogType.Kind;
+import io.hydrion.module.table.data.Casts;
 import io.hydrion.module.table.data.SqlState;
+import io.hydrion.module.table.data.Type;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -55,7 +57,7 @@ final class CallCompiler {
         VARIADIC.contains(name)
             ? List.of(array(given))
             : VARIADIC_TEXT.contains(name)
-                ? List.of(array(castAll(given, CatalogType.TEXT)))
+                ? List.of(array(given.stream().map(each -> text(name, each)).toList()))
                 : given;
     for (Routine routine : CatalogDefinitions.get().functions.getOrDefault(name, List.of())) {
       if (accepts(routine.parameters(), arguments)) {
@@ -68,6 +70,14 @@ final class CallCompiler {
     throw SqlState.UNDEFINED_FUNCTION.error(
         "a catalog query has no function or operator %s(%s)",
         name, given.stream().map(each -> each.type().sqlName()).collect(joining(", ")));
+  }
+
+  /** Converts an argument of a function of texts. CONCAT writes a boolean as t or f. */
+  private Scalar text(String function, Scalar argument) {
+    Scalar text = cast(argument, CatalogType.TEXT);
+    return function.startsWith("concat") && argument.type().equals(CatalogType.BOOL)
+        ? compile("left", List.of(text, new Scalar(CatalogType.INT4, () -> 1L)), null)
+        : text;
   }
 
   private static boolean accepts(List<CatalogType> parameters, List<Scalar> arguments) {
@@ -197,7 +207,14 @@ final class CallCompiler {
     }
     return switch (source + " to " + to.kind()) {
       case "INTEGER to INTEGER" -> value -> CatalogValues.checkRange((long) value, to);
-      case "FLOAT to INTEGER" -> value -> CatalogValues.checkRange(Math.round((double) value), to);
+      case "FLOAT to INTEGER" ->
+          value ->
+              CatalogValues.checkRange(
+                  Casts.toLong(
+                      (double) value,
+                      from.equals(CatalogType.NUMERIC) ? Type.NUMERIC : Type.F64,
+                      Type.I64),
+                  to);
       case "BOOLEAN to INTEGER" -> value -> (boolean) value ? 1L : 0L;
       case "INTEGER to BOOLEAN" -> value -> (long) value != 0;
       case "INTEGER to FLOAT", "FLOAT to FLOAT" -> value -> ((Number) value).doubleValue();

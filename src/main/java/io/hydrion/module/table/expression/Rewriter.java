@@ -107,6 +107,12 @@ public final class Rewriter {
     return e instanceof And and ? and.terms() : List.of(e);
   }
 
+  /** Whether a folded condition has a term that is the constant FALSE or NULL. */
+  public static boolean isNeverTrue(Expression condition) {
+    return terms(condition).stream()
+        .anyMatch(term -> term instanceof Literal && !term.equals(Expressions.TRUE));
+  }
+
   /**
    * Folds constants, and rewrites comparisons so that a column is compared with a constant of its
    * own type, which lets indexes and row group bounds apply. An expression that fails is left
@@ -150,7 +156,9 @@ public final class Rewriter {
         && c.left() instanceof Cast cast
         && c.right() instanceof Literal constant) {
       Literal back = castBack(constant, cast);
-      return back == null ? c : new Compare(c.comparison(), cast.value(), back);
+      return back == null
+          ? c
+          : normalizeComparison(new Compare(c.comparison(), cast.value(), back));
     }
     if (e instanceof In in && in.value() instanceof Cast cast) {
       List<Literal> list = new ArrayList<>();
@@ -176,8 +184,8 @@ public final class Rewriter {
       return null;
     }
     try {
-      Literal back = (Literal) Expressions.cast(constant, type);
-      return Expressions.cast(back, constant.type()).equals(constant) ? back : null;
+      Literal back = (Literal) Expressions.convert(constant, type);
+      return Expressions.convert(back, constant.type()).equals(constant) ? back : null;
     } catch (TableException outOfRange) {
       return null;
     }

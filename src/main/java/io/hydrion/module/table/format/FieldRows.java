@@ -9,19 +9,22 @@ import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.DatePattern;
+import io.hydrion.module.table.data.ParsedTime;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.TimeSettings;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Utf8;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,18 +43,31 @@ public final class FieldRows {
 
   private static final int SHOWN_MAX = 64;
 
+  /** What happens to a value that its column can hold only approximately. */
+  public enum Conversion {
+    /** The value is converted as in an INSERT. */
+    ROUNDING,
+    /** The value is an error. So is a code that looks like a number, such as {@code 01067}. */
+    EXACT
+  }
+
   private final Map<ByteKey, Integer> positions = new HashMap<>();
   private final int keyPosition;
+  private final Conversion conversion;
   private final Rows rows;
-  private final Consumer<Rows> to;
+
+  /** The values of the current record, by column. */
+  private final byte[] @Nullable [] values;
+
   private long bytes;
 
   /**
    * Creates a converter that stores each field in the column with exactly the same name, and
    * ignores other fields.
    */
-  public FieldRows(Schema schema, String keyColumn, Budget memory, Consumer<Rows> to) {
-    this.to = to;
+  public FieldRows(Schema schema, String keyColumn, Conversion conversion, Budget memory) {
+    this.conversion = conversion;
+    values = new byte[schema.columns().size()][];
     rows = new Rows(schema, memory);
     for (Column column : schema.columns()) {
       positions.put(new ByteKey(Bytes.utf8(column.name())), positions.size());
@@ -71,7 +87,7 @@ public final class FieldRows {
 
   /** Adds a record. After a failure, no more can be added. */
   public void add(List<byte[]> record) {
-    byte[] @Nullable [] values = new byte[rows.schema().columns().size()][];
+    Arrays.fill(values, null);
     if (keyPosition >= 0) {
       values[keyPosition] = record.getFirst();
     }
@@ -94,14 +110,22 @@ public final class FieldRows {
             shown(record.getFirst()), column.name(), String.valueOf(e.getMessage()));
       }
     }
-    if (rows.size() == RowGroup.ROWS || bytes > BATCH_BYTES) {
-      flush();
-    }
+  }
+
+  /** Returns the number of buffered rows. */
+  public int size() {
+    return rows.size();
+  }
+
+  /** Whether the rows must be flushed before another is added. */
+  public boolean isFull() {
+    return rows.size() == RowGroup.ROWS || bytes > BATCH_BYTES;
   }
 
   private void append(byte @Nullable [] text, Column column, ColumnBuilder target) {
     Type type = column.type();
     boolean isString = type.storage() == Type.Storage.BYTES;
+    bytes += Long.BYTES;
     CsvScanner.Value value = text == null ? null : isString ? value(text) : value(text).strip();
     if (value == null || (!isString && value.length() == 0)) {
       if (!column.nullable()) {
@@ -111,13 +135,21 @@ public final class FieldRows {
       return;
     }
     bytes += value.length();
-    boolean isDate = type.equals(Type.DATE);
-    long micros =
-        isDate || type.equals(Type.TIMESTAMP) ? value.time(DatePattern.ISO) : DatePattern.INVALID;
-    if (micros != DatePattern.INVALID && (!isDate || micros % Times.DAY_MICROS == 0)) {
-      target.append(isDate ? micros / Times.DAY_MICROS : micros);
+    boolean isKept;
+    if (type.isTime()) {
+      ParsedTime time =
+          Times.parseFields(
+              value.bytes(), value.start(), value.length(), type, TimeSettings.ISO.order());
+      target.append(time.as(type, TimeSettings.ISO.zone()));
+      isKept = time.fits(type) && (conversion == Conversion.ROUNDING || time.keepsZone(type));
     } else {
       ValueText.append(target, value.bytes(), value.start(), value.length());
+      isKept =
+          conversion == Conversion.ROUNDING || !type.isNumber() || ExactValues.isKept(value, type);
+    }
+    if (!isKept) {
+      throw SqlState.INVALID_TEXT_REPRESENTATION.error(
+          "'%s' would be altered as %s", value.shown(), type);
     }
   }
 
@@ -125,13 +157,16 @@ public final class FieldRows {
     return new CsvScanner.Value(text, 0, text.length, false);
   }
 
-  /** Passes any buffered rows to the consumer, even if they do not fill a row group. */
-  public void flush() {
-    if (rows.size() > 0) {
-      to.accept(rows);
-      rows.clear();
-      bytes = 0;
-    }
+  /**
+   * Passes on the buffered rows, if there are any, and removes them.
+   *
+   * @return false if the receiver has returned false
+   */
+  public boolean flush(Predicate<Rows> to) {
+    boolean wantsMore = rows.size() == 0 || to.test(rows);
+    rows.clear();
+    bytes = 0;
+    return wantsMore;
   }
 
   /** Infers a table's columns and their types from the fields of the records added. */
@@ -165,9 +200,8 @@ public final class FieldRows {
               "a field of key '%s' is not a valid column name: %s",
               shown(record.getFirst()), ADVICE);
         }
-        profiles
-            .computeIfAbsent(name, any -> addColumn(name, record.getFirst()))
-            .add(value(record.get(i + 1)));
+        CsvScanner.Value value = value(record.get(i + 1));
+        profiles.computeIfAbsent(name, any -> addColumn(name, record.getFirst())).add(value);
       }
     }
 

@@ -14,6 +14,7 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.SqlChange;
@@ -26,7 +27,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.StringJoiner;
 import java.util.function.Function;
-import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
 /** Computes the rows that a statement inserts and deletes. Used by one thread at a time. */
@@ -36,8 +36,6 @@ final class SqlRows {
    * cannot clash with a key name.
    */
   private static final String NUMBERED = Column.ROW_NUMBER.name();
-
-  private static final Pattern POSITION = Pattern.compile("( at )?line \\d+, column \\d+(: )?");
 
   /**
    * The rows of VALUES are added in batches, which end when their expressions have this many
@@ -121,7 +119,7 @@ final class SqlRows {
       checkWidth(plan.fields().size(), columns);
       List<Expression> values = new ArrayList<>();
       for (int i = 0; i < columns.length; i++) {
-        values.add(Expressions.cast(plan.column(i), rows.column(columns[i]).type()));
+        values.add(cast(plan.column(i), rows.column(columns[i]).type()));
       }
       add(run(project(plan, values), engine), columns, rows);
     }
@@ -132,6 +130,10 @@ final class SqlRows {
       }
     }
     return rows;
+  }
+
+  private Expression cast(Expression value, Type type) {
+    return SqlCasts.cast(value, type, parameters.settings());
   }
 
   private static void checkWidth(int values, int[] columns) {
@@ -192,7 +194,7 @@ final class SqlRows {
     Plan plan = planGenerated(selectList("SELECT ", fragments), tables);
     List<Expression> values = new ArrayList<>();
     for (int i = 0; i < types.size(); i++) {
-      values.add(Expressions.cast(plan.column(i), types.get(i)));
+      values.add(cast(plan.column(i), types.get(i)));
     }
     return run(project(plan, values), engine).slice(0, 1).pages().getFirst().columns();
   }
@@ -217,7 +219,7 @@ final class SqlRows {
           column,
           update.values().get(i) instanceof Constant constant
               ? constant.as().apply(type)
-              : Expressions.cast(plan.column(next++), type));
+              : cast(plan.column(next++), type));
     }
     int[] columns = IntStream.range(0, values.size()).toArray();
     values.add(plan.column(width));
@@ -286,8 +288,7 @@ final class SqlRows {
     try {
       return plan(select, scans);
     } catch (TableException e) {
-      String message = POSITION.matcher(String.valueOf(e.getMessage())).replaceFirst("");
-      throw e.withMessage("%s", message);
+      throw e.withoutPosition();
     }
   }
 

@@ -10,6 +10,7 @@ import io.hydrion.module.table.plan.Field;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.plan.ScanUsage;
+import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.module.table.sql.Sql;
 import io.hydrion.module.table.sql.text.Description;
 import io.hydrion.module.table.sql.text.Parameters;
@@ -39,7 +40,7 @@ final class SqlScope {
   /*
    * The planner knows only tables, so a view or a function is given to it as an empty table with the
    * right columns. In the resulting plan, plan() replaces each view by the plan of its own query.
-   * Once the whole plan shows what is needed of each function, load() reads the live data.
+   * Once the whole plan shows what is needed of each function, load() puts the live data in.
    *
    * A view's query may depend on the order of columns, as SELECT * in a UNION does. So the planner
    * is shown the relations behind a view with the columns that they had at CREATE VIEW.
@@ -69,6 +70,11 @@ final class SqlScope {
     dependencies.authorize(request);
     dependencies.calls.forEach(
         call -> sources.computeIfAbsent(call.function(), any -> live.open(request, call)));
+  }
+
+  /** Returns the parser for the expressions of the command's stages. */
+  ExpressionParser expressions() {
+    return ExpressionParser.of(query.now(), query.budget());
   }
 
   /** Whether the statement reads a table or view, directly or not. */
@@ -112,7 +118,7 @@ final class SqlScope {
       View view = dependencies.views.get(name);
       if (view != null) {
         scans.add(new Scan(name, Table.empty(view.schema())));
-        replacements.put(scans.getLast().table(), planView(view, tables));
+        replacements.put(scans.getLast().table(), planView(view, tables, parameters));
       }
     }
     Map<Table, Scan> altered = owner == null ? Map.of() : showAsSaved(scans, owner);
@@ -177,10 +183,10 @@ final class SqlScope {
   }
 
   /** Returns the definition of a new view. */
-  View define(int database, String name, String select, List<Scan> tables) {
+  View define(int database, String name, String select, List<Scan> tables, Parameters session) {
     String text = withDeclaredColumns(select);
     Map<String, List<Field>> columns = new LinkedHashMap<>();
-    columns.put(name, planDefinition(text, tables, null).fields());
+    columns.put(name, planDefinition(text, tables, null, session).fields());
     for (String relation : Dependencies.names(text)) {
       View view = dependencies.views.get(relation);
       if (view != null) {
@@ -195,8 +201,9 @@ final class SqlScope {
    * Plans a view's query, which sees only the tables that it names exactly, whatever other keys the
    * command has.
    */
-  private Plan planDefinition(String text, List<Scan> tables, @Nullable View owner) {
-    return plan(text, named(text, tables), tables, Parameters.of(List.of()), owner);
+  private Plan planDefinition(
+      String text, List<Scan> tables, @Nullable View owner, Parameters outer) {
+    return plan(text, named(text, tables), tables, outer.forView(owner == null), owner);
   }
 
   private static List<Scan> named(String text, List<Scan> tables) {
@@ -204,7 +211,7 @@ final class SqlScope {
     return tables.stream().filter(table -> names.contains(table.name())).toList();
   }
 
-  private Plan planView(View view, List<Scan> tables) {
+  private Plan planView(View view, List<Scan> tables, Parameters parameters) {
     Plan plan = viewPlans.get(view.name());
     if (plan != null) {
       return plan;
@@ -212,7 +219,7 @@ final class SqlScope {
       throw readsItself(view.name());
     }
     try {
-      Plan rows = planDefinition(view.query(), tables, view);
+      Plan rows = planDefinition(view.query(), tables, view, parameters);
       plan = select(rows, "the query", view.columnsOf(view.name()), column -> true);
     } catch (TableException e) {
       throw e.withMessage("in view '%s': %s", view.name(), String.valueOf(e.getMessage()));
@@ -289,7 +296,7 @@ final class SqlScope {
         .strip();
   }
 
-  /** Reads the live data that a plan needs, and returns a plan that can run. */
+  /** Connects a plan to the live data that it needs, and returns a plan that can run. */
   Plan load(Plan plan) {
     if (liveTables.isEmpty()) {
       return plan;
@@ -299,9 +306,13 @@ final class SqlScope {
     for (LiveTable table : liveTables.values()) {
       ScanUsage usage = usages.get(table.placeholder.table());
       if (usage != null) {
-        loaded.put(table.placeholder.table(), table.load(usage, query.budget()));
+        loaded.put(table.placeholder.table(), table.load(usage, combinesInputs(plan), query));
       }
     }
     return replace(plan, loaded);
+  }
+
+  private static boolean combinesInputs(Plan plan) {
+    return plan.inputs().size() > 1 || plan.inputs().stream().anyMatch(SqlScope::combinesInputs);
   }
 }

@@ -3,15 +3,17 @@ package io.hydrion.module.table.service;
 import io.hydrion.execution.Request;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.TimeSettings;
+import io.hydrion.module.table.data.TimeZones;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Input;
-import io.hydrion.module.table.expression.ExpressionParser;
 import io.hydrion.module.table.gpu.GpuEngine.Choice;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.AggregateCall.Kind;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.SortKey;
+import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.module.table.sql.Sql;
 import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.Placeholders;
@@ -52,7 +54,7 @@ final class TableStages {
      *
      * @param tables the command's tables, by key name
      */
-    Plan apply(Plan input, Map<String, Plan> tables);
+    Plan apply(Plan input, Map<String, Plan> tables, ExpressionParser parser);
   }
 
   /** An SQL statement whose result is the input of the later stages, instead of the first table. */
@@ -60,8 +62,8 @@ final class TableStages {
 
   /** An expression, with the optional name of its result column. */
   private record Item(String text, @Nullable String name) {
-    Expression of(Plan input) {
-      return ExpressionParser.parse(text, input::column);
+    Expression of(Plan input, ExpressionParser parser) {
+      return parser.read(text, input::column);
     }
 
     String name(Plan input, Expression e) {
@@ -72,9 +74,9 @@ final class TableStages {
   }
 
   private record Reduction(Kind kind, boolean distinct, Item of) {
-    AggregateCall call(Plan input) {
+    AggregateCall call(Plan input, ExpressionParser parser) {
       boolean rows = of.text.equals("*");
-      return new AggregateCall(kind, rows ? null : of.of(input), distinct);
+      return new AggregateCall(kind, rows ? null : of.of(input, parser), distinct);
     }
 
     String name() {
@@ -84,8 +86,8 @@ final class TableStages {
   }
 
   private record Order(Item by, boolean descending) {
-    SortKey key(Plan input) {
-      Expression value = by.of(input);
+    SortKey key(Plan input, ExpressionParser parser) {
+      Expression value = by.of(input, parser);
       return descending ? SortKey.descending(value) : SortKey.ascending(value);
     }
   }
@@ -98,6 +100,7 @@ final class TableStages {
   private TableReplies.@Nullable Format format;
   private String columnFormats = "";
   private boolean describes;
+  private TimeSettings settings = TimeSettings.DEFAULT;
   private long cursorRows;
   private long timeoutMillis = TIMEOUT_MILLIS;
   private Choice device = Choice.AUTO;
@@ -135,7 +138,7 @@ final class TableStages {
 
   TableReplies.Encoding format() {
     return new TableReplies.Encoding(
-        format == null ? TableReplies.Format.ROWS : format, columnFormats);
+        format == null ? TableReplies.Format.ROWS : format, columnFormats, settings.zone());
   }
 
   /** Returns the cursor's page size in rows, or 0 if the whole result is returned at once. */
@@ -203,7 +206,8 @@ final class TableStages {
         first == null
             ? firstTable(tables)
             : scope.plan(first.text, scans(tables), first.parameters),
-        tables);
+        tables,
+        scope.expressions());
   }
 
   private static Plan firstTable(Map<String, Plan> tables) {
@@ -213,10 +217,10 @@ final class TableStages {
     return tables.values().iterator().next();
   }
 
-  private Plan apply(Plan input, Map<String, Plan> tables) {
+  private Plan apply(Plan input, Map<String, Plan> tables, ExpressionParser parser) {
     Plan plan = input;
     for (Stage stage : stages) {
-      plan = stage.apply(plan, tables);
+      plan = stage.apply(plan, tables, parser);
     }
     return plan;
   }
@@ -237,7 +241,29 @@ final class TableStages {
         first == null
             ? firstTable(tables)
             : Sql.planIfShort(first.text, scans(tables), first.parameters, query.now());
-    return input == null ? null : apply(input, tables);
+    ExpressionParser cached =
+        new ExpressionParser(
+            (text, scans, parameters) -> {
+              Plan known = Sql.planIfShort(text, scans, parameters, query.now());
+              if (known == null) {
+                throw new NotCachedException();
+              }
+              return known;
+            });
+    try {
+      return input == null ? null : apply(input, tables, cached);
+    } catch (NotCachedException e) {
+      return null;
+    }
+  }
+
+  /** Signals that an expression has to be planned, which takes too long for an event loop. */
+  private static final class NotCachedException extends RuntimeException {
+    private static final long serialVersionUID = 1;
+
+    NotCachedException() {
+      super(null, null, false, false);
+    }
   }
 
   private void next() {
@@ -246,8 +272,7 @@ final class TableStages {
     } else if (accept("filter")) {
       String condition = text();
       stages.add(
-          (input, tables) ->
-              new Plan.Filter(input, ExpressionParser.parse(condition, input::column)));
+          (input, tables, parser) -> new Plan.Filter(input, parser.read(condition, input::column)));
     } else if (accept("project")) {
       project(items());
     } else if (accept("join")) {
@@ -259,9 +284,9 @@ final class TableStages {
     } else if (accept("limit")) {
       long offset = number(0, Long.MAX_VALUE);
       long count = number(0, Long.MAX_VALUE);
-      stages.add((input, tables) -> new Plan.Limit(input, offset, count));
+      stages.add((input, tables, parser) -> new Plan.Limit(input, offset, count));
     } else if (accept("distinct")) {
-      stages.add((input, tables) -> new Plan.Distinct(input));
+      stages.add((input, tables, parser) -> new Plan.Distinct(input));
     } else if (option("format")) {
       if (accept("arrow")) {
         format = TableReplies.Format.ARROW;
@@ -310,14 +335,29 @@ final class TableStages {
     for (long n = accept("nulls") ? number(0, values.size()) : 0; n > 0; n--) {
       values.set((int) number(1, values.size()) - 1, null);
     }
+    settings =
+        new TimeSettings(
+            accept("timezone")
+                ? TimeZones.ofSetting(TimeZones.settingName(text()))
+                : settings.zone(),
+            accept("datestyle") ? dateOrder() : settings.order());
     describes = accept("describe");
-    first = new Statement(statement, new Parameters(values, types, describes));
+    first = new Statement(statement, new Parameters(values, types, describes, settings));
+  }
+
+  private TimeSettings.DateOrder dateOrder() {
+    for (TimeSettings.DateOrder order : TimeSettings.DateOrder.values()) {
+      if (accept(order.name())) {
+        return order;
+      }
+    }
+    throw TableException.invalid("syntax error: DATESTYLE is MDY, DMY or YMD");
   }
 
   private void project(List<Item> items) {
     stages.add(
-        (input, tables) -> {
-          List<Expression> values = items.stream().map(item -> item.of(input)).toList();
+        (input, tables, parser) -> {
+          List<Expression> values = items.stream().map(item -> item.of(input, parser)).toList();
           return new Plan.Project(input, values, names(input, items, values));
         });
   }
@@ -349,7 +389,7 @@ final class TableStages {
     }
     Plan.JoinKind how = kind;
     stages.add(
-        (input, tables) -> {
+        (input, tables, parser) -> {
           Plan table = tables.get(name);
           if (table == null) {
             throw TableException.invalid("'%s' is not among the keys of the query", name);
@@ -383,11 +423,11 @@ final class TableStages {
       reductions.add(new Reduction(distinct ? Kind.COUNT : kind(function), distinct, item()));
     }
     stages.add(
-        (input, tables) -> {
-          List<Expression> values = keys.stream().map(item -> item.of(input)).toList();
+        (input, tables, parser) -> {
+          List<Expression> values = keys.stream().map(item -> item.of(input, parser)).toList();
           List<String> names = new ArrayList<>(names(input, keys, values));
           reductions.forEach(reduction -> names.add(reduction.name()));
-          List<AggregateCall> calls = reductions.stream().map(r -> r.call(input)).toList();
+          List<AggregateCall> calls = reductions.stream().map(r -> r.call(input, parser)).toList();
           return new Plan.Aggregate(input, values, calls, names);
         });
   }
@@ -413,8 +453,8 @@ final class TableStages {
       orders.add(new Order(by, descending));
     }
     stages.add(
-        (input, tables) ->
-            new Plan.Sort(input, orders.stream().map(order -> order.key(input)).toList()));
+        (input, tables, parser) ->
+            new Plan.Sort(input, orders.stream().map(order -> order.key(input, parser)).toList()));
   }
 
   // ---- arguments

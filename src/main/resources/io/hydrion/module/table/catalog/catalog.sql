@@ -17,7 +17,7 @@ TABLE hydrion.databases (oid oid, name name);
 TABLE hydrion.keywords (word);
 TABLE hydrion.catalogs (schema name, name name);
 TABLE hydrion.types (oid oid, name name, sql_name, length int2, kind, element oid, array_type oid);
-TABLE hydrion.relations (oid oid, name name, kind char, definition, row_count int8, bytes int8,
+TABLE hydrion.relations (oid oid, name name, kind "char", definition, row_count int8, bytes int8,
   is_writable bool, width int2);
 TABLE hydrion.columns (relation oid, number int2, name name, type oid, modifier int4,
   is_nullable bool, index oid);
@@ -29,7 +29,8 @@ VIEW hydrion.indexes AS SELECT index AS oid, (r.name || '_' || c.name || '_idx')
 -- Drivers recognize a type by the names of its four conversion functions, such as int4recv.
 VIEW hydrion.type_io AS SELECT *, CASE WHEN starts_with(name, '_') THEN 0 ELSE 4 * oid END io,
     CASE WHEN starts_with(name, '_') THEN 'array_'
-      WHEN kind = 'OPAQUE' AND name <> 'bytea' THEN name || '_' ELSE name END prefix
+      WHEN (kind = 'OPAQUE' AND name <> 'bytea') OR name = 'numeric' THEN name || '_'
+      ELSE name END prefix
   FROM hydrion.types;
 
 -- Everything that a regclass can name.
@@ -48,9 +49,9 @@ VIEW pg_class AS SELECT oid, name relname, 2200::oid relnamespace, 0::oid reltyp
     0::oid relfilenode, 0::oid reltablespace, 0 relpages, row_count::float4 reltuples,
     0 relallvisible, 0::oid reltoastrelid,
     EXISTS (SELECT FROM hydrion.indexes WHERE relation = r.oid) relhasindex, false relisshared,
-    'p'::char relpersistence, kind relkind, width::int2 relnatts, 0::int2 relchecks,
+    'p'::"char" relpersistence, kind relkind, width::int2 relnatts, 0::int2 relchecks,
     false relhasrules, false relhastriggers, false relhassubclass, false relrowsecurity,
-    false relforcerowsecurity, true relispopulated, 'd'::char relreplident, false relispartition,
+    false relforcerowsecurity, true relispopulated, 'd'::"char" relreplident, false relispartition,
     0::oid relrewrite, 0::oid relfrozenxid, 0::oid relminmxid,
     CASE WHEN NOT is_writable THEN ARRAY[format('%I=r/%I', user, user)] END relacl,
     NULL::text[] reloptions, NULL relpartbound
@@ -59,8 +60,8 @@ VIEW pg_class AS SELECT oid, name relname, 2200::oid relnamespace, 0::oid reltyp
 
 VIEW pg_attribute AS SELECT relation attrelid, name attname, type atttypid, -1 attstattarget,
     typlen attlen, number attnum, 0 attndims, -1 attcacheoff, modifier atttypmod, typbyval attbyval,
-    typalign attalign, typstorage attstorage, ''::char attcompression, NOT is_nullable attnotnull,
-    false atthasdef, false atthasmissing, ''::char attidentity, ''::char attgenerated,
+    typalign attalign, typstorage attstorage, ''::"char" attcompression, NOT is_nullable attnotnull,
+    false atthasdef, false atthasmissing, ''::"char" attidentity, ''::"char" attgenerated,
     false attisdropped, true attislocal, 0 attinhcount, typcollation attcollation,
     NULL::text[] attacl, NULL::text[] attoptions, NULL::text[] attfdwoptions, NULL attmissingval
   FROM (SELECT * FROM hydrion.columns
@@ -76,25 +77,25 @@ VIEW pg_index AS SELECT oid indexrelid, relation indrelid, 1::int2 indnatts, 1::
   FROM hydrion.indexes;
 
 VIEW pg_type AS SELECT oid, name typname, 11::oid typnamespace, 10::oid typowner, length typlen,
-    length BETWEEN 1 AND 8 typbyval, CASE kind WHEN 'PSEUDO' THEN 'p' ELSE 'b' END::char typtype,
-    CASE WHEN kind IN ('INTEGER', 'FLOAT') OR name = 'numeric' THEN 'N'
+    length BETWEEN 1 AND 8 typbyval, CASE kind WHEN 'PSEUDO' THEN 'p' ELSE 'b' END::"char" typtype,
+    CASE WHEN kind IN ('INTEGER', 'FLOAT') THEN 'N'
       WHEN name IN ('date', 'timestamp', 'timestamptz') THEN 'D'
-      WHEN kind = 'OPAQUE' THEN 'U' ELSE left(kind, 1) END::char typcategory,
-    false typispreferred, true typisdefined, ','::char typdelim, 0::oid typrelid,
+      WHEN kind = 'OPAQUE' THEN 'U' ELSE left(kind, 1) END::"char" typcategory,
+    false typispreferred, true typisdefined, ','::"char" typdelim, 0::oid typrelid,
     0::regproc typsubscript, element typelem, array_type typarray,
     (io + 1)::regproc typinput, (io + 2)::regproc typoutput, (io + 3)::regproc typreceive,
     (io + 4)::regproc typsend,
-    0::regproc typmodin, 0::regproc typmodout, 0::regproc typanalyze, 'i'::char typalign,
-    'p'::char typstorage, false typnotnull, 0::oid typbasetype, -1 typtypmod, 0 typndims,
+    0::regproc typmodin, 0::regproc typmodout, 0::regproc typanalyze, 'i'::"char" typalign,
+    'p'::"char" typstorage, false typnotnull, 0::oid typbasetype, -1 typtypmod, 0 typndims,
     CASE kind WHEN 'STRING' THEN 100 ELSE 0 END::oid typcollation, NULL typdefaultbin,
     NULL typdefault, NULL::text[] typacl
   FROM hydrion.type_io;
 
 VIEW pg_proc AS SELECT oid::oid, proname::name, 11::oid pronamespace, 10::oid proowner,
-    12::oid prolang, 1::float4 procost, 0::float4 prorows, 0::oid provariadic, 'f'::char prokind,
-    false prosecdef, false proleakproof, true proisstrict, false proretset, 's'::char provolatile,
-    's'::char proparallel, 0::int2 pronargs, 0::int2 pronargdefaults, prorettype::oid,
-    ''::oidvector proargtypes, NULL::oid[] proallargtypes, NULL::char[] proargmodes,
+    12::oid prolang, 1::float4 procost, 0::float4 prorows, 0::oid provariadic, 'f'::"char" prokind,
+    false prosecdef, false proleakproof, true proisstrict, false proretset, 's'::"char" provolatile,
+    's'::"char" proparallel, 0::int2 pronargs, 0::int2 pronargdefaults, prorettype::oid,
+    ''::oidvector proargtypes, NULL::oid[] proallargtypes, NULL::"char"[] proargmodes,
     NULL::text[] proargnames, NULL proargdefaults, proname prosrc, NULL probin, NULL prosqlbody,
     NULL::text[] proconfig, NULL::text[] proacl
   FROM (SELECT DISTINCT io + n, prefix || suffix, CASE n WHEN 2 THEN 2275 WHEN 4 THEN 17
@@ -102,16 +103,16 @@ VIEW pg_proc AS SELECT oid::oid, proname::name, 11::oid pronamespace, 10::oid pr
     FROM hydrion.type_io, unnest('{in,out,recv,send}'::text[]) WITH ORDINALITY f(suffix, n))
     p(oid, proname, prorettype);
 
-VIEW pg_am AS SELECT oid::oid, amname::name, 0::regproc amhandler, amtype::char
+VIEW pg_am AS SELECT oid::oid, amname::name, 0::regproc amhandler, amtype::"char"
   FROM (VALUES (2, 'heap', 't'), (403, 'btree', 'i'), (405, 'hash', 'i')) a(oid, amname, amtype);
 
 VIEW pg_collation AS SELECT 100::oid oid, 'default'::name collname, 11::oid collnamespace,
-  10::oid collowner, 'd'::char collprovider, true collisdeterministic, -1 collencoding,
+  10::oid collowner, 'd'::"char" collprovider, true collisdeterministic, -1 collencoding,
   NULL collcollate, NULL collctype, NULL colliculocale, NULL collversion;
 
-VIEW pg_database AS SELECT oid, name datname, 10::oid datdba, 6 encoding, 'c'::char datlocprovider,
+VIEW pg_database AS SELECT oid, name datname, 10::oid datdba, 6 encoding, 'c'::"char" datlocprovider,
     false datistemplate, true datallowconn, -1 datconnlimit, 0::oid datfrozenxid, 0::oid datminmxid,
-    1663::oid dattablespace, 'C' datcollate, 'C' datctype, NULL daticulocale, NULL datcollversion,
+    1663::oid dattablespace, 'C' datcollate, 'C.UTF-8' datctype, NULL daticulocale, NULL datcollversion,
     NULL::text[] datacl
   FROM hydrion.databases;
 
@@ -136,7 +137,7 @@ VIEW pg_settings AS SELECT name, setting, NULL unit, NULL category,
 
 VIEW pg_show_all_settings AS SELECT * FROM pg_settings;
 
-VIEW pg_get_keywords AS SELECT word, 'R'::char catcode, 'reserved' catdesc FROM hydrion.keywords;
+VIEW pg_get_keywords AS SELECT word, 'R'::"char" catcode, 'reserved' catdesc FROM hydrion.keywords;
 
 VIEW pg_tables AS SELECT current_schema schemaname, relname tablename, user tableowner,
     NULL::name tablespace, relhasindex hasindexes, false hasrules, false hastriggers,
@@ -210,7 +211,8 @@ VIEW information_schema.character_sets AS SELECT 'UTF8' character_set_name,
 
 FUNCTION yes_or_no(bool) text AS CASE WHEN $1 THEN 'YES' ELSE 'NO' END;
 FUNCTION _pg_char_max_length(oid, int4) int4 AS NULL;
-FUNCTION _pg_datetime_precision(oid, int4) int4 AS CASE $1 WHEN 1082 THEN 0 WHEN 1184 THEN 6 END;
+FUNCTION _pg_datetime_precision(oid, int4) int4 AS
+  CASE WHEN $1 = 1082 THEN 0 WHEN $1 IN (1114, 1184) THEN 6 END;
 FUNCTION _pg_numeric_precision(oid, int4) int4 AS CASE $1 WHEN 23 THEN 32 WHEN 20 THEN 64
   WHEN 700 THEN 24 WHEN 701 THEN 53 WHEN 1700 THEN ($2 - 4) >> 16 END;
 FUNCTION _pg_numeric_precision_radix(oid, int4) int4 AS
@@ -277,8 +279,9 @@ FUNCTION to_regclass(text) regclass AS (SELECT oid FROM parse_ident($1) parts, h
 FUNCTION regclassout(oid) text AS
   coalesce((SELECT quote_ident(name) FROM hydrion.classes WHERE oid = $1), $1::text);
 FUNCTION to_regtype(text) regtype AS (SELECT oid FROM hydrion.types,
-    regexp_replace(lower($1), '^pg_catalog\.|"|\(.*\)', '', 'g') wanted
-  WHERE regexp_replace(wanted, '^int\b', 'integer') IN (name, sql_name)
+    regexp_replace(regexp_replace(lower($1), '^char($|\W)', 'character\1'),
+      '^"?pg_catalog"?\.|"|\(.*\)', '', 'g') wanted
+  WHERE regexp_replace(wanted, '^int($|\W)', 'integer\1') IN (name, sql_name)
     OR name = '_' || replace(wanted, '[]', '') AND wanted LIKE '%[]');
 FUNCTION regtypeout(oid) text AS format_type($1, NULL);
 FUNCTION to_regnamespace(text) regnamespace AS
@@ -347,19 +350,19 @@ FUNCTION nullif(anyelement, anyelement) anyelement CALLED ON NULL AS
   CASE WHEN $1 = $2 THEN NULL ELSE $1 END;
 FUNCTION "+", "-", "*", "/", "%", "&", "|", "<<", ">>"(anyelement, anyelement) anyelement;
 FUNCTION abs(anyelement) anyelement AS greatest($1, -$1);
-FUNCTION round(float8) float8 AS $1::int8;
-FUNCTION round(float8, int4) float8 AS round($1 * ('1e' || $2)::float8) / ('1e' || $2)::float8;
+FUNCTION round(anyelement) numeric AS $1::int8;
+FUNCTION round(numeric, int4) numeric AS round($1 * ('1e' || $2)::numeric) / ('1e' || $2)::numeric;
 
 -- Casts to varchar(n) and numeric(p, s) call these.
 FUNCTION apply_modifiers(text, int4) text AS left($1, $2);
-FUNCTION apply_modifiers(float8, int4, int4) float8 AS round($1, $3);
+FUNCTION apply_modifiers(numeric, int4, int4) numeric AS round($1, $3);
 
 -- ---- Aggregates
 
 FUNCTION count(anyarray) int8;
 FUNCTION sum(int8[]) int8;
 FUNCTION sum(float8[]) float8;
-FUNCTION avg(float8[]) float8 AS (SELECT sum(x) / count(x) FROM unnest($1) x);
+FUNCTION avg(numeric[]) numeric AS (SELECT sum(x) / count(x) FROM unnest($1) x);
 FUNCTION min, least, bool_and(anyarray) anyelement AS (SELECT unnest($1) ORDER BY 1 LIMIT 1);
 FUNCTION max, greatest, bool_or(anyarray) anyelement AS
   (SELECT unnest($1) ORDER BY 1 DESC NULLS LAST LIMIT 1);

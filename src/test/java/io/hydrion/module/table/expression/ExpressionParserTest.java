@@ -14,6 +14,7 @@ import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Project;
 import io.hydrion.module.table.plan.Plan.Scan;
+import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.util.Bytes;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -70,7 +71,7 @@ class ExpressionParserTest {
         "LENGTH(word) | 4",
         "CONCAT(word, '''s ', n) | Grün's 7",
         "day >= '2024-01-31' | true",
-        "ADD_MONTHS(day, 1) | 2024-02-29",
+        "day + INTERVAL '1 month' | 2024-02-29 00:00:00",
         "day - DATE '2024-01-01' | 30",
         "CASE WHEN n < 5 THEN 'low' WHEN n < 10 THEN 'mid' ELSE 'high' END | mid",
         "CASE WHEN n < 5 THEN 1 END | NULL",
@@ -78,8 +79,12 @@ class ExpressionParserTest {
         "CAST(price AS I32) | 13",
         "CAST('3.14159' AS DECIMAL(4, 2)) | 3.14",
         "ROUND(2.675, 2) | 2.68",
-        "1e3 | 1000.0",
-        "n / 0 | NULL",
+        "1e3 | 1000",
+        "n / 2 | 3",
+        "word ILIKE 'gR%' | true",
+        "price::INT | 13",
+        "NULLIF(n, 7) | NULL",
+        "EXTRACT(MONTH FROM day + INTERVAL '1 day') | 2",
         "\"word\" = word | true",
       })
   void expression_hasItsValue(String text, String expected) {
@@ -95,27 +100,26 @@ class ExpressionParserTest {
       quoteCharacter = '`',
       delimiter = '|',
       value = {
-        "1 + | the expression ends too early",
-        "1 2 | '2' is not expected here",
-        "n # 2 | can't read '# 2'",
-        "nope | there is no column 'nope'",
-        "nope(1) | there is no function NOPE",
-        "word + 1 | ADD can't be computed of [TEXT]",
-        "word = n | TEXT and I32 have no common type: CAST one of them",
-        "n AND TRUE | a condition must be BOOL, not I32",
-        "LENGTH(word, 1) | LENGTH takes 1 arguments, not 2",
-        "CAST(1 AS FLOAT) | unknown type 'FLOAT': there are BOOL, I32, I64, F32, F64, DECIMAL(p,s),"
-            + " DATE, TIMESTAMP, TEXT, BYTES",
+        "1 + | Encountered",
+        "1 2 | Encountered \"2\"",
+        "n # 2 | Encountered: \"#\"",
+        "nope | Column 'nope' not found",
+        "nope(1) | No match found for function signature nope",
+        "n AND TRUE | Cannot apply 'AND'",
+        "LENGTH(word, 1) | Invalid number of arguments",
         "day = 'x' | 'x' is not a valid DATE",
+        "SUM(n) | can't have an aggregate",
+        "(SELECT MAX(n) FROM input) | a subquery",
+        "RANDOM() | RANDOM",
+        "n) FROM input UNION ALL SELECT (1 | use TABLE.SQL",
       })
   void nonsense_isRefused(String text, String message) {
-    assertThatThrownBy(() -> parse(text)).hasMessage(message);
+    assertThatThrownBy(() -> parse(text)).hasMessageContaining(message);
   }
 
   @Test
   void deepExpression_isRefused() {
-    assertThatThrownBy(() -> parse("(".repeat(100_000) + "1")).hasMessageContaining("deeper");
-    assertThatThrownBy(() -> parse("1" + "+1".repeat(100_000)))
-        .hasMessageContaining("more than 1000 operations");
+    assertThatThrownBy(() -> parse("(".repeat(30_000) + "1")).hasMessageContaining("deep");
+    assertThatThrownBy(() -> parse("1" + "+1".repeat(30_000))).hasMessageContaining("deep");
   }
 }

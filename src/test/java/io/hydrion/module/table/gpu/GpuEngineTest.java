@@ -21,7 +21,6 @@ import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
-import io.hydrion.module.table.expression.ExpressionParser;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.format.TableLog;
 import io.hydrion.module.table.gpu.GpuEngine.Choice;
@@ -38,6 +37,7 @@ import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.plan.Plan.Sort;
 import io.hydrion.module.table.plan.PlanTest;
 import io.hydrion.module.table.plan.SortKey;
+import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.module.table.sql.Sql;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
@@ -245,7 +245,7 @@ class GpuEngineTest {
     assertSameOrder(some);
     assertSameOrder(new Limit(some, 5, 100));
     // For the last two expressions, the GPU runs only the filter.
-    for (String text : List.of("x * 2 + k", "d / k", "CAST(k AS TEXT)", "SQRT(d)")) {
+    for (String text : List.of("x * 2 + k", "d * k / 4", "CAST(k AS TEXT)", "SQRT(d)")) {
       Expression value = ExpressionParser.parse(text, some::column);
       Plan plan = new Project(some, List.of(value, some.column("id")), List.of("v", "id"));
       assertSameOrder(plan);
@@ -447,7 +447,7 @@ class GpuEngineTest {
         "SPLIT_PART(s, '-', 2)",
         "POSITION('1' IN s) + STRLEN(s)",
         "REGEXP_REPLACE(s, '(1+)', '<\\1>', 'g')",
-        "REGEXP_MATCHES(s, '^1') OR s LIKE RIGHT(s, 1) || '%'",
+        "REGEXP_LIKE(s, '^1') OR s LIKE RIGHT(s, 1) || '%'",
         "TRY_CAST(RIGHT(s, 2) AS INT)",
         "TRY_CAST(k AS DECIMAL(2, 1))",
         "born + INTERVAL '1 month 2 hours'",

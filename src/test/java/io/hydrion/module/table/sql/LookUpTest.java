@@ -18,6 +18,7 @@ import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.sql.text.Parameterized;
 import io.hydrion.module.table.sql.text.Parameters;
+import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
@@ -173,9 +174,10 @@ class LookUpTest {
     String text = new String(ValueText.format(values, row), StandardCharsets.UTF_8);
     return switch (values.type().kind()) {
       case TEXT, BYTES -> "'" + text + any(List.of("", "", " ")) + "'";
-      case DATE, TIMESTAMP -> any(List.of("", " " + values.type() + " ")) + "'" + text + "'";
+      case DATE, TIMESTAMP, TIMESTAMPTZ ->
+          any(List.of("", " " + values.type() + " ")) + "'" + text + "'";
       case BOOL -> any(List.of("TRUE", "FALSE"));
-      case I32, I64, F32, F64, DECIMAL -> text;
+      case I32, I64, F32, F64, NUMERIC, DECIMAL -> text;
     };
   }
 
@@ -192,7 +194,7 @@ class LookUpTest {
         .isEqualTo(
             outcome(
                 () ->
-                    Planner.plan(sql, tables, Map.of(), () -> {})
+                    Planner.plan(SourceText.normalize(sql), tables, Map.of(), () -> {})
                         .plan(tables, Parameters.of(List.of()), 0)));
     return true;
   }
