@@ -1,6 +1,5 @@
 # The image is the release archive on Debian, and takes the commands of the redis and valkey images.
-# If KERNELS_IMAGE has nvcc, as in compose.gpu.yml, the image gets the kernels for a GPU too.
-ARG KERNELS_IMAGE=debian:bookworm-slim
+# With GPU=yes, as in compose.gpu.yml, it can use a GPU too.
 
 FROM maven:3.9-eclipse-temurin-25 AS archive
 WORKDIR /src
@@ -8,9 +7,10 @@ COPY . .
 RUN mvn -B -ntp -q -f release package -Parchive \
  && mkdir /opt/hydrion && tar -xzf target/hydrion-*.tar.gz -C /opt/hydrion --strip-components 1
 
-FROM ${KERNELS_IMAGE} AS kernels
+FROM debian:bookworm-slim AS gpu
+ARG GPU=no
 COPY --from=archive /opt/hydrion/gpu /gpu
-RUN if command -v nvcc; then /gpu/build /gpu; fi
+RUN if [ "$GPU" = yes ]; then apt-get update && apt-get install -y --no-install-recommends gcc && /gpu/build /gpu; fi
 
 FROM debian:bookworm-slim
 # The health check speaks TLS through openssl. Debian's redis-check tools are too old for our files.
@@ -23,7 +23,7 @@ RUN for name in hydrion redis valkey; do \
     done \
  && install -d -o hydrion -g hydrion -m 1777 /data
 COPY --from=archive /opt/hydrion /opt/hydrion
-COPY --from=kernels /gpu /opt/hydrion/gpu
+COPY --from=gpu /gpu /opt/hydrion/gpu
 # The start-up caches hold only for the files, and their paths, with which they were made. They fit any CPU.
 RUN /opt/hydrion/hydrion build cluster && test -s /opt/hydrion/server-*.aot
 COPY docker/entrypoint docker/healthcheck docker/node /opt/hydrion/

@@ -4,12 +4,12 @@
 services:
   hydrion:
     extends: {file: docker/server.yml, service: server}
-    image: localhost/hydrion-gpu # under the default name, Compose would reuse an image without kernels
+    image: localhost/hydrion-gpu # under the default name, Compose would reuse an image that is not prepared for a GPU
     pull_policy: build
     build:
       context: .
       args:
-        KERNELS_IMAGE: nvidia/cuda:13.0.1-devel-ubuntu22.04
+        GPU: "yes"
     mem_limit: ${MEMORY:-4g}
     ports:
       - "127.0.0.1:6379:6379"

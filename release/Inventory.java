@@ -49,11 +49,6 @@ void main(String[] folders) throws IOException {
       "OpenJDK",
       Runtime.version().toString(),
       "GPL-2.0-only WITH Classpath-exception-2.0");
-  Path cub = to.resolve("gpu/CUB-LICENSE");
-  if (Files.exists(cub)) {
-    add(components, "library", "CUB", "", "BSD-3-Clause");
-    texts.put(Files.readString(cub).strip(), List.of("CUB, in gpu/kernels.fatbin"));
-  }
   json.writerWithDefaultPrettyPrinter().writeValue(to.resolve("sbom.cdx.json").toFile(), sbom);
 
   StringBuilder notices =

@@ -12,7 +12,6 @@
       <includes>
         <include>hydrion</include>
         <include>gpu/build</include>
-        <include>gpu/stub</include>
       </includes>
       <fileMode>0755</fileMode>
       <directoryMode>0755</directoryMode>
@@ -27,8 +26,6 @@
         <include>benchmarks/results/**</include>
         <include>conf/**</include>
         <include>docs/**</include>
-        <include>gpu/*.h</include>
-        <include>gpu/*.cu</include>
       </includes>
       <fileMode>0644</fileMode>
       <directoryMode>0755</directoryMode>

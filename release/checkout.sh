@@ -137,7 +137,3 @@ elif stale; then
 else
   find_java java "$java_versions" || report_missing jdk ''
 fi
-if [ -f "$target/gpu/kernels.fatbin" ] && older "$target/gpu/kernels.fatbin" "$root"/gpu/*.{h,cu}; then
-  say "the GPU's kernels have changed; compile them again: ./hydrion build gpu"
-  rm -f "$target/gpu/kernels.fatbin" || exit 1
-fi

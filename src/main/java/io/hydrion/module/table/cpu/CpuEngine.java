@@ -1,5 +1,6 @@
 package io.hydrion.module.table.cpu;
 
+import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.expression.Batch;
@@ -107,6 +108,11 @@ public final class CpuEngine {
   /** How many rows a scan reads, after an index or the bounds of row groups have ruled some out. */
   public static long rowsToScan(Scan scan) {
     return new ScanSource(scan).rows();
+  }
+
+  /** Returns the row groups with those rows. Rows that an index rules out are marked as deleted. */
+  public static List<RowGroup> groupsToScan(Scan scan) {
+    return new ScanSource(scan).groups();
   }
 
   private Collector collect() {

@@ -86,6 +86,10 @@ final class ScanSource implements PipelineSource {
     return true;
   }
 
+  List<RowGroup> groups() {
+    return groups;
+  }
+
   /** The number of rows to scan. */
   long rows() {
     long rows = 0;

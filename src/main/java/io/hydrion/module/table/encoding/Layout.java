@@ -27,7 +27,7 @@ public record Layout(
     long low,
     long high,
     @Nullable StringPool dictionary) {
-  /** The column encodings, which {@link Longs} describes. GPU kernels identify them by ordinal. */
+  /** The column encodings, which {@link Longs} describes. */
   public enum Encoding {
     /** Uncompressed longs or doubles. */
     PLAIN,

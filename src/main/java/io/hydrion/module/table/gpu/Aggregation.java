@@ -2,43 +2,36 @@ package io.hydrion.module.table.gpu;
 
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
-import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Decimals;
 import io.hydrion.module.table.data.Doubles;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.IsNull;
-import io.hydrion.module.table.gpu.Program.Digit;
-import io.hydrion.module.table.gpu.Program.Operation;
-import io.hydrion.module.table.gpu.Program.Value;
+import io.hydrion.module.table.gpu.Accumulators.Operation;
+import io.hydrion.module.table.gpu.Code.Register;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.Plan.Aggregate;
 import java.math.BigInteger;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs a GROUP BY on the GPU. Each group has 64-bit accumulators, called cells, that kernels
- * update: first its row count, then the values that the aggregates need.
+ * Runs a GROUP BY on the GPU. Each group has {@link Accumulators}: first its row count, then the
+ * values that the aggregates need.
  */
 final class Aggregation {
   /**
-   * Group key ranges up to this size index the result slots directly, without hashing. Larger
-   * ranges do so too if most keys are likely to occur.
+   * Up to this many possible keys index an array of groups, without hashing. So do more, up to
+   * {@link #DENSE_MAX}, if most of them are likely to occur.
    */
   private static final long DIRECT_MAX = 1 << 12;
 
-  /** A table for hashed keys begins with at most this many slots, and grows when it is full. */
-  static final long FIRST_SLOTS = 1 << 18;
+  private static final long DENSE_MAX = 1 << 24;
 
-  private static final int GROWTH = 8;
-
-  private static final int SLOTS_PER_COPY = 1 << 14;
+  private static final int GROUPS_PER_COPY = 1 << 14;
 
   /** Writes an aggregate's result for the group whose accumulators begin at offset {@code at}. */
   private interface Finish {
@@ -47,13 +40,19 @@ final class Aggregation {
 
   private final Aggregate plan;
   private final Pipeline pipeline;
-  private final Program program;
-  private final List<Operation> cells = new ArrayList<>();
-  private final Map<Cell, Integer> places = new HashMap<>();
-  private final Map<Expression, Value> values = new HashMap<>();
-  private @Nullable Expression loaded;
+  private final Pass pass;
+  private final Code code;
+  private final Accumulators cells;
+  private final Register one;
   private final List<Finish> results = new ArrayList<>();
-  private final List<Digit> digits;
+
+  /** The columns of the key. A digit is a value's distance from its lower bound; NULL is last. */
+  private final List<Value> digits = new ArrayList<>();
+
+  private final boolean isHashed;
+
+  /** The number of possible keys, which is unsigned. */
+  private long keys = 1;
 
   Aggregation(Aggregate plan, Pipeline pipeline) throws UnsupportedException {
     this.plan = plan;
@@ -61,91 +60,48 @@ final class Aggregation {
     if (plan.names().isEmpty() || plan.names().size() > Schema.COLUMNS_MAX) {
       throw new UnsupportedException("a group of %d columns", plan.names().size());
     }
-    program = new Program(pipeline, pipeline.rows());
-    pipeline.compile(program);
-    digits = program.groupKey(plan.keys().stream().map(pipeline::resolve).toList());
-    if (!digits.isEmpty()) {
-      program.emit(Operation.GROUP, 0, 0);
+    pass = new Pass("groupRows", pipeline);
+    code = pass.loop.body;
+    cells = new Accumulators(pass.loop);
+    one = pass.kernel.start.b64("mov.b64", 1);
+    Register key = null;
+    for (Expression column : plan.keys()) {
+      key = addDigit(key, pass.program.order(pipeline.resolve(column)));
     }
-    program.emit(Operation.CONSTANT, 0, 1);
-    add(Operation.COUNT);
+    count(null);
     for (AggregateCall call : plan.calls()) {
       results.add(compile(call));
     }
-  }
-
-  // ---- per-group accumulators (cells)
-
-  /**
-   * The definition of a per-group accumulator. Aggregates that need the same accumulator share it.
-   */
-  private record Cell(Operation operation, Expression of, @Nullable Operation before) {}
-
-  /**
-   * Emits GPU instructions that compute an expression, unless it is the most recently computed one.
-   */
-  private Value load(Expression e) throws UnsupportedException {
-    Value value = values.get(e);
-    if (value == null || !e.equals(loaded)) {
-      value = program.compile(e);
-      values.put(e, value);
-      loaded = e;
+    isHashed = !Keys.areAtMost(keys, Math.clamp(2 * pipeline.rows(), DIRECT_MAX, DENSE_MAX));
+    if (isHashed) {
+      Register stored = code.b64("add.s64", Objects.requireNonNull(key), 1);
+      cells.update(GroupTable.claim(pass.kernel, code, stored, 1 + cells.count()), 8);
+    } else {
+      cells.updateArray(pass.kernel.argument("groups"), key, keys);
     }
-    return value;
+    pass.kernel.checkSize();
   }
 
-  /**
-   * Returns an expression's compile-time properties, such as its bounds and nullability, compiling
-   * it if necessary.
-   */
-  private Value value(Expression e) throws UnsupportedException {
-    Value known = values.get(e);
-    return known == null ? load(e) : known;
-  }
-
-  /**
-   * Allocates a per-group accumulator, and emits the instruction that updates it with the most
-   * recently computed value.
-   */
-  private int add(Operation operation) throws UnsupportedException {
-    if (cells.size() == Pass.CELLS_MAX) {
-      throw new UnsupportedException("more than %d results", Pass.CELLS_MAX);
+  private Register addDigit(@Nullable Register lower, Value value) throws UnsupportedException {
+    Kernel kernel = pass.kernel;
+    Register digit = code.b64("sub.s64", value.register(), kernel.constant(value.low()));
+    if (value.isNull() != null) {
+      code.when(value.isNull()).emit("mov.b64", digit, kernel.constant(value.range() + 1));
     }
-    program.emit(operation, cells.size(), 0);
-    cells.add(operation);
-    return cells.size() - 1;
-  }
-
-  /**
-   * Returns the index of the per-group accumulator for an expression and operation, creating it if
-   * necessary.
-   *
-   * @param before an operation to apply to the value first, or null
-   */
-  private int cell(Operation operation, Expression e, @Nullable Operation before)
-      throws UnsupportedException {
-    Cell cell = new Cell(operation, e, before);
-    Integer known = places.get(cell);
-    if (known == null) {
-      load(e);
-      if (before != null) {
-        program.emit(before, 0, 0);
-      }
-      known = add(operation);
-      places.put(cell, known);
-      if (before != null || operation == Operation.COUNT) {
-        loaded = null;
-      }
+    if (lower != null) {
+      code.emit("mad.lo.s64", digit, digit, kernel.constant(keys), lower);
     }
-    return known;
-  }
-
-  /** Returns the index of the per-group accumulator that counts an expression's non-NULL values. */
-  private int count(Expression e) throws UnsupportedException {
-    return value(e).isNullable() ? cell(Operation.COUNT, e, null) : 0;
+    keys = Keys.withDigit(keys, value.range(), value.isNull() != null);
+    digits.add(value);
+    return digit;
   }
 
   // ---- aggregates
+
+  /** Returns the index of the accumulator that counts the rows where a predicate is false. */
+  private int count(@Nullable Register isNull) throws UnsupportedException {
+    return cells.add(Operation.SUM, one, isNull);
+  }
 
   private Finish compile(AggregateCall call) throws UnsupportedException {
     if (call.argument() == null) {
@@ -163,9 +119,10 @@ final class Aggregation {
     return switch (kind) {
       case COUNT -> {
         int present =
-            isText(argument)
-                ? cell(Operation.SUM, new IsNull(argument), Operation.NOT)
-                : count(argument);
+            count(
+                Program.isText(argument)
+                    ? pass.program.truth(new IsNull(argument)).register()
+                    : pass.program.number(argument).isNull());
         yield (all, at, to) -> to.append(all[at + present]);
       }
       case SUM, AVG ->
@@ -174,35 +131,37 @@ final class Aggregation {
     };
   }
 
-  private static boolean isText(Expression e) {
-    return e.type().storage() == Type.Storage.BYTES;
-  }
-
+  /** Compiles MIN or MAX. Flipping bits makes the wanted value the largest unsigned number. */
   private Finish extreme(Expression argument, boolean isLeast) throws UnsupportedException {
-    if (isText(argument)) {
+    if (Program.isText(argument)) {
       throw new UnsupportedException("%s of texts", isLeast ? "MIN" : "MAX");
     }
-    boolean isFloat = argument.type().isFloat();
-    int best =
-        cell(
-            isLeast ? Operation.LEAST : Operation.GREATEST,
-            argument,
-            isFloat ? Operation.TO_ORDER : null);
-    int present = count(argument);
+    Value value = pass.program.order(argument);
+    long flipped = isLeast ? Long.MAX_VALUE : Long.MIN_VALUE;
+    Register unsigned = code.b64("xor.b64", value.register(), flipped);
+    int best = cells.add(Operation.MAX_UNSIGNED, unsigned, value.isNull());
+    int present = count(value.isNull());
     return (all, at, to) -> {
       if (all[at + present] == 0) {
         to.appendNull();
-      } else if (isFloat) {
-        to.append(Doubles.value(all[at + best]));
       } else {
-        to.append(all[at + best]);
+        appendOrder(all[at + best] ^ flipped, to);
       }
     };
   }
 
+  private static void appendOrder(long order, ColumnBuilder to) {
+    if (to.type().isFloat()) {
+      to.append(Doubles.value(order));
+    } else {
+      to.append(order);
+    }
+  }
+
   private Finish sumDoubles(Expression argument, boolean isAverage) throws UnsupportedException {
-    int sum = cell(Operation.SUM_DOUBLE, argument, null);
-    int present = count(argument);
+    Value value = pass.program.number(argument);
+    int sum = cells.add(Operation.SUM_DOUBLES, value.register(), value.isNull());
+    int present = count(value.isNull());
     return (all, at, to) -> {
       long n = all[at + present];
       double total = Double.longBitsToDouble(all[at + sum]);
@@ -219,16 +178,22 @@ final class Aggregation {
    * values are summed separately.
    */
   private Finish sum(Expression argument, boolean isAverage) throws UnsupportedException {
-    Value value = value(argument);
+    Value value = pass.program.number(argument);
     BigInteger most =
         value.isEmpty()
             ? BigInteger.ZERO
             : BigInteger.valueOf(value.low()).abs().max(BigInteger.valueOf(value.high()).abs());
     boolean isNarrow =
         most.multiply(BigInteger.valueOf(pipeline.rowsMax())).bitLength() < Long.SIZE;
-    int sum = cell(Operation.SUM, argument, isNarrow ? null : Operation.LOW_HALF);
-    int upper = isNarrow ? -1 : cell(Operation.SUM, argument, Operation.HIGH_HALF);
-    int present = count(argument);
+    if (!isNarrow && pipeline.rowsMax() > Integer.MAX_VALUE) {
+      throw new UnsupportedException("a sum of too many large numbers");
+    }
+    Register bits = value.register();
+    Register lowHalf = isNarrow ? bits : code.b64("and.b64", bits, 0xffff_ffffL);
+    int sum = cells.add(Operation.SUM, lowHalf, value.isNull());
+    int upper =
+        isNarrow ? -1 : cells.add(Operation.SUM, code.b64("shr.s64", bits, 32), value.isNull());
+    int present = count(value.isNull());
     Type type = argument.type();
     double unit = Decimals.power(type.scale());
     return (all, at, to) -> {
@@ -241,7 +206,7 @@ final class Aggregation {
         to.appendNull();
       } else if (isAverage) {
         to.append(total.doubleValue() / n / unit);
-      } else if (total.bitLength() < Long.SIZE && resultOf(type).holds(total.longValue())) {
+      } else if (total.bitLength() < Long.SIZE && to.type().holds(total.longValue())) {
         to.append(total.longValue());
       } else {
         // Fall back to the CPU engine, which reports the sum's overflow to the client.
@@ -250,54 +215,22 @@ final class Aggregation {
     };
   }
 
-  private static Type resultOf(Type type) {
-    return type.kind() == Type.Kind.DECIMAL
-        ? Type.decimal(Type.MAX_PRECISION, type.scale())
-        : Type.I64;
-  }
+  // ---- running
 
   /** Runs the aggregation on the GPU, and returns the groups as a table. */
-  Table run(Device device, DeviceMemory memory, Query query)
-      throws DeviceException, UnsupportedException {
-    long keys = 1;
-    for (Digit digit : digits) {
-      keys = Program.product(keys, digit.size());
-    }
-    Pass pass = new Pass(device, memory, pipeline, program, query);
-    boolean isHashed = keys > Math.max(DIRECT_MAX, 2 * pipeline.rows());
-    long most = Pass.slots(2 * Math.min(keys, Math.max(1, pass.rowsMax())));
-    long slots = isHashed ? Math.min(most, FIRST_SLOTS) : keys;
-    Pass.Groups groups = pass.group(cells, slots, isHashed);
-    while (groups == null) {
-      query.check();
-      if (slots >= most) {
-        throw new UnsupportedException("keys that collide too often");
-      }
-      slots = Math.min(most, GROWTH * slots);
-      groups = pass.group(cells, slots, isHashed);
-    }
-    return read(groups, device, query);
-  }
-
-  private Table read(Pass.Groups groups, Device device, Query query)
-      throws DeviceException, UnsupportedException {
-    ResultTableBuilder to = new ResultTableBuilder(plan.fields(), query.budget());
-    int width = cells.size();
-    for (long from = 0; from < groups.slots(); from += SLOTS_PER_COPY) {
-      query.check();
-      int n = (int) Math.min(SLOTS_PER_COPY, groups.slots() - from);
-      long[] all = new long[n * width];
-      device.download(groups.cells() + 8 * from * width, all);
-      long[] keys = new long[groups.keys() == 0 ? 0 : n];
-      if (keys.length > 0) {
-        device.download(groups.keys() + 8 * from, keys);
-      }
+  Table run(Launcher launcher) throws DeviceException, UnsupportedException {
+    Records groups = isHashed ? runHashed(launcher) : runDirect(launcher);
+    ResultTableBuilder to = new ResultTableBuilder(plan.fields(), launcher.query().budget());
+    for (long from = 0; from < groups.size(); from += GROUPS_PER_COPY) {
+      int n = (int) Math.min(GROUPS_PER_COPY, groups.size() - from);
+      long[] all = groups.download(launcher, from, n);
       for (int i = 0; i < n; i++) {
+        int at = i * groups.width() + (isHashed ? 1 : 0);
         // Without GROUP BY keys, there is one group even if there are no rows.
-        if (all[i * width] > 0 || digits.isEmpty()) {
-          writeKey(keys.length > 0 ? keys[i] : from + i, to);
+        if (all[at] > 0 || digits.isEmpty()) {
+          writeKey(isHashed ? all[at - 1] - 1 : from + i, to);
           for (int j = 0; j < results.size(); j++) {
-            results.get(j).write(all, i * width, to.column(digits.size() + j));
+            results.get(j).write(all, at, to.column(digits.size() + j));
           }
           to.endRow();
         }
@@ -306,21 +239,40 @@ final class Aggregation {
     return to.build();
   }
 
+  private Records runDirect(Launcher launcher) throws DeviceException, UnsupportedException {
+    long groups = launcher.memory().zeroed(8 * keys * cells.count());
+    pass.kernel.set("groups", groups);
+    pass.run(launcher);
+    return new Records(groups, cells.count(), keys);
+  }
+
+  private Records runHashed(Launcher launcher) throws DeviceException, UnsupportedException {
+    int width = 1 + cells.count();
+    GroupTable table = new GroupTable(launcher, width);
+    long groupsMax = Keys.areAtMost(keys, pipeline.rowsMax()) ? keys : pipeline.rowsMax();
+    pass.run(
+        launcher,
+        launcher.rowsMax(GroupTable.bytesPerGroup(width)),
+        rows -> {
+          table.reserve(Math.min(groupsMax, table.size() + rows), pass.kernel);
+          launcher.launch(pass.kernel, rows);
+        });
+    return table.gather();
+  }
+
   private void writeKey(long key, ResultTableBuilder to) {
     long rest = key;
     for (int i = 0; i < digits.size(); i++) {
-      Digit digit = digits.get(i);
-      long value = rest % digit.size();
-      rest /= digit.size();
-      ColumnBuilder column = to.column(i);
-      if (value == digit.size() - 1) {
-        column.appendNull();
-      } else if (digit.texts() != null) {
-        column.appendValue(Objects.requireNonNull(digit.texts()).pool().get((int) value));
-      } else if (digit.type().isFloat()) {
-        column.append(Doubles.value(digit.low() + value));
+      Value column = digits.get(i);
+      long radix = column.range() + (column.isNull() == null ? 1 : 2);
+      long digit = Long.remainderUnsigned(rest, radix);
+      rest = Long.divideUnsigned(rest, radix);
+      if (digit == column.range() + 1) {
+        to.column(i).appendNull();
+      } else if (column.texts() != null) {
+        to.column(i).appendValue(column.texts().pool().get((int) (column.low() + digit)));
       } else {
-        column.append(digit.low() + value);
+        appendOrder(column.low() + digit, to.column(i));
       }
     }
   }

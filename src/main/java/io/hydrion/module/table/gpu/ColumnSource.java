@@ -5,23 +5,16 @@ import io.hydrion.module.table.encoding.Layout;
 import java.util.List;
 
 /**
- * A column that GPU kernels read.
+ * A column of the scanned table.
  *
- * @param join the index of the join whose build side has the column, or -1 for the scanned table
- * @param layouts one per row group of the table, or a single one for a build side
+ * @param layouts one per row group
  * @param low the column's minimum, as in {@link Layout}; greater than {@code high} if all values
  *     are NULL. Not meaningful for strings.
  */
-record ColumnSource(
-    Type type, int join, List<Layout> layouts, boolean isNullable, long low, long high) {
-  /**
-   * Creates a column source, and computes its overall bounds.
-   *
-   * @param isOptional whether the row may be absent, as in an outer join, which makes the column
-   *     nullable
-   */
-  static ColumnSource of(Type type, int join, List<Layout> layouts, boolean isOptional) {
-    boolean isNullable = isOptional;
+record ColumnSource(Type type, List<Layout> layouts, boolean isNullable, long low, long high) {
+  /** Creates a column source, and computes its overall bounds. */
+  static ColumnSource of(Type type, List<Layout> layouts) {
+    boolean isNullable = false;
     long low = Long.MAX_VALUE;
     long high = Long.MIN_VALUE;
     for (Layout layout : layouts) {
@@ -31,7 +24,7 @@ record ColumnSource(
         high = Math.max(high, layout.high());
       }
     }
-    return new ColumnSource(type, join, List.copyOf(layouts), isNullable, low, high);
+    return new ColumnSource(type, List.copyOf(layouts), isNullable, low, high);
   }
 
   boolean isText() {

@@ -5,13 +5,14 @@ import static org.bytedeco.cuda.global.cudart.*;
 import io.hydrion.module.table.gpu.DeviceException.Kind;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.util.HashMap;
+import java.nio.charset.StandardCharsets;
+import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import org.bytedeco.cuda.cudart.CUctx_st;
 import org.bytedeco.cuda.cudart.CUfunc_st;
 import org.bytedeco.cuda.cudart.CUmod_st;
 import org.bytedeco.javacpp.BytePointer;
+import org.bytedeco.javacpp.IntPointer;
 import org.bytedeco.javacpp.PointerPointer;
 import org.bytedeco.javacpp.SizeTPointer;
 
@@ -21,18 +22,24 @@ final class Cuda implements Device {
   private static final int DRIVER_VERSION_MIN = 13_000;
   private static final int NAME_MAX = 256;
 
+  /** Where the compiler's options, their values, its log and its input are in the host buffer. */
+  private static final int OPTION_VALUES = 16;
+
+  private static final int LOG = 32;
+  private static final int TEXT = 1024;
+
+  private record Compiled(CUmod_st module, CUfunc_st function) {}
+
   private final CUctx_st context = new CUctx_st();
-  private final CUmod_st module = new CUmod_st();
-  private final Map<String, CUfunc_st> kernels = new HashMap<>();
+
+  /** The compiled kernels by their text, from the least recently used one on. */
+  private final LinkedHashMap<String, Compiled> kernels = new LinkedHashMap<>(16, 0.75f, true);
 
   /**
    * A pinned host buffer for all data passed to CUDA by address. JavaCPP's allocator is avoided: it
    * forces garbage collections and fails once the process is much larger than its heap.
    */
   private final BytePointer stage = new BytePointer();
-
-  /** The binary image of the CUDA module, kept for as long as the module is loaded. */
-  private final BytePointer image = new BytePointer();
 
   private int device;
   private String name = "";
@@ -79,9 +86,6 @@ final class Cuda implements Device {
     // stop at the NUL terminator.
     name = stage.getString();
     stage.capacity(STAGE_BYTES);
-    byte[] fatbin = Driver.kernels();
-    check("cuMemAllocHost", cuMemAllocHost(image, fatbin.length));
-    check("cuModuleLoadData", cuModuleLoadData(module, image.put(fatbin)));
   }
 
   private ByteBuffer staged() {
@@ -105,13 +109,34 @@ final class Cuda implements Device {
     }
   }
 
+  /** Returns an error's name and number and, for those that are likely, what to do about it. */
   private static String describe(int result) {
+    BytePointer name = new BytePointer();
+    boolean isNamed = cuGetErrorName(result, name) == CUDA_SUCCESS && !name.isNull();
+    String error = (isNamed ? name.getString() : "an unknown error") + " (" + result + ")";
     return switch (result) {
       case CUDA_ERROR_OUT_OF_MEMORY -> "the device is out of memory";
       case CUDA_ERROR_NO_DEVICE -> "the driver has no device";
+      case CUDA_ERROR_SYSTEM_DRIVER_MISMATCH, CUDA_ERROR_COMPAT_NOT_SUPPORTED_ON_DEVICE ->
+          error
+              + "; libcuda.so.1 does not match NVIDIA's kernel module. Reboot after an update of"
+              + " the driver, and in a container use the host's library";
       case CUDA_ERROR_NO_BINARY_FOR_GPU, CUDA_ERROR_UNSUPPORTED_PTX_VERSION ->
-          "the driver or the device is too old for CUDA 13";
-      default -> "error " + result;
+          error + "; use a Turing GPU or a newer one, and version 580 or later of the driver";
+      case CUDA_ERROR_JIT_COMPILER_NOT_FOUND, CUDA_ERROR_STUB_LIBRARY ->
+          error + "; install the whole driver, with libcuda.so.1 and libnvidia-ptxjitcompiler.so.1";
+      case CUDA_ERROR_ECC_UNCORRECTABLE, CUDA_ERROR_HARDWARE_STACK_ERROR ->
+          error + "; the hardware may be faulty. Check it with nvidia-smi -q, and reset it";
+      case CUDA_ERROR_LAUNCH_TIMEOUT ->
+          error + "; a watchdog has stopped the kernel. Use a GPU that drives no display";
+      case CUDA_ERROR_ILLEGAL_ADDRESS,
+          CUDA_ERROR_MISALIGNED_ADDRESS,
+          CUDA_ERROR_ILLEGAL_INSTRUCTION,
+          CUDA_ERROR_LAUNCH_FAILED,
+          CUDA_ERROR_LAUNCH_OUT_OF_RESOURCES,
+          CUDA_ERROR_INVALID_PTX ->
+          error + "; this is probably a bug in Hydrion. Please report it with this message";
+      default -> error + "; check that nvidia-smi works for this user, and read the system's log";
     };
   }
 
@@ -203,29 +228,61 @@ final class Cuda implements Device {
   }
 
   @Override
-  public void fill(long address, int value, long bytes) throws DeviceException {
+  public void clear(long address, long bytes) throws DeviceException {
     use();
-    check("cuMemsetD8", cuMemsetD8(address, (byte) value, bytes));
+    check("cuMemsetD8", cuMemsetD8(address, (byte) 0, bytes));
   }
 
   @Override
-  public void launch(String kernel, int blocks, int sharedBytes, ByteBuffer arguments)
-      throws DeviceException {
+  public void launch(Kernel kernel, int blocks) throws DeviceException {
     use();
-    CUfunc_st function = kernels.get(kernel);
-    if (function == null) {
-      function = new CUfunc_st();
-      check("cuModuleGetFunction", cuModuleGetFunction(function, module, kernel));
-      kernels.put(kernel, function);
-    }
+    CUfunc_st function = compile(kernel);
     // CUDA expects an array of parameter pointers. Write the single pointer, followed by the
     // parameter that it points to.
-    staged().putLong(stage.address() + Long.BYTES).put(arguments.duplicate());
+    staged().asLongBuffer().put(stage.address() + Long.BYTES).put(kernel.arguments());
     PointerPointer<?> parameters = new PointerPointer<>(stage);
+    int shared = kernel.sharedBytes();
+    String what = "the kernel " + kernel.name();
     check(
-        "cuLaunchKernel",
-        cuLaunchKernel(function, blocks, 1, 1, BLOCK, 1, 1, sharedBytes, null, parameters, null));
-    check("cuCtxSynchronize", cuCtxSynchronize());
+        what, cuLaunchKernel(function, blocks, 1, 1, BLOCK, 1, 1, shared, null, parameters, null));
+    check(what, cuCtxSynchronize());
+  }
+
+  private CUfunc_st compile(Kernel kernel) throws DeviceException {
+    String text = kernel.text();
+    Compiled compiled = kernels.get(text);
+    if (compiled == null) {
+      if (kernels.size() == KERNELS_MAX) {
+        check("cuModuleUnload", cuModuleUnload(kernels.pollFirstEntry().getValue().module));
+      }
+      compiled = new Compiled(load(kernel.name(), text), new CUfunc_st());
+      check(
+          "cuModuleGetFunction",
+          cuModuleGetFunction(compiled.function, compiled.module, kernel.name()));
+      kernels.put(text, compiled);
+    }
+    return compiled.function;
+  }
+
+  /** Has the driver compile PTX. A failure's message includes the start of the compiler's log. */
+  private CUmod_st load(String kernel, String text) throws DeviceException {
+    ByteBuffer buffer = staged();
+    buffer.putInt(CU_JIT_ERROR_LOG_BUFFER).putInt(CU_JIT_ERROR_LOG_BUFFER_SIZE_BYTES);
+    buffer.position(OPTION_VALUES).putLong(stage.address() + LOG).putLong(TEXT - LOG);
+    buffer.put(new byte[TEXT - LOG]).put(text.getBytes(StandardCharsets.US_ASCII)).put((byte) 0);
+    CUmod_st module = new CUmod_st();
+    int result =
+        cuModuleLoadDataEx(
+            module,
+            new BytePointer(stage).position(TEXT),
+            2,
+            new IntPointer(stage),
+            new PointerPointer<>(stage).position(OPTION_VALUES / Long.BYTES));
+    byte[] log = new byte[TEXT - LOG];
+    buffer.get(LOG, log);
+    String reason = new String(log, StandardCharsets.US_ASCII).trim().replace('\n', ' ');
+    check("compiling the kernel " + kernel + (reason.isEmpty() ? "" : " (" + reason + ")"), result);
+    return module;
   }
 
   /**
@@ -241,12 +298,7 @@ final class Cuda implements Device {
     if (!stage.isNull()) {
       cuMemFreeHost(stage);
     }
-    if (!module.isNull()) {
-      cuModuleUnload(module);
-    }
-    if (!image.isNull()) {
-      cuMemFreeHost(image);
-    }
+    kernels.values().forEach(compiled -> cuModuleUnload(compiled.module));
     cuDevicePrimaryCtxRelease(device);
   }
 }

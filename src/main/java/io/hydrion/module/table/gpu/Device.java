@@ -1,7 +1,6 @@
 package io.hydrion.module.table.gpu;
 
 import io.hydrion.module.table.data.Scratch;
-import java.nio.ByteBuffer;
 import java.util.List;
 
 /**
@@ -9,10 +8,16 @@ import java.util.List;
  * synchronous. Any thread may use it, but only one at a time.
  */
 interface Device extends AutoCloseable {
-  /** The number of threads per block, which all kernels assume. */
-  int BLOCK = 256;
+  /** The number of threads per block: one for each lane of a bit-packed column. */
+  int BLOCK = ColumnReader.LANES;
 
-  int BLOCKS_PER_PROCESSOR = 4;
+  /** The number of threads that run in lockstep. */
+  int WARP = 32;
+
+  int BLOCKS_PER_PROCESSOR = 8;
+
+  /** The maximum number of compiled kernels that are kept. */
+  int KERNELS_MAX = 256;
 
   /** The maximum size in bytes of one copy between host and GPU. */
   int BATCH_BYTES = 4 << 20;
@@ -44,14 +49,6 @@ interface Device extends AutoCloseable {
     return Math.clamp(Math.ceilDiv(rows, Scratch.ROWS), 1, BLOCKS_PER_PROCESSOR * processors());
   }
 
-  /**
-   * Returns the number of rows per thread block, rounded up to a multiple of {@link Scratch#ROWS},
-   * for kernels that give each block a contiguous range.
-   */
-  default long part(long rows) {
-    return Math.ceilDiv(rows, (long) blocks(rows) * Scratch.ROWS) * Scratch.ROWS;
-  }
-
   /** Returns the currently free GPU memory in bytes. */
   long freeBytes() throws DeviceException;
 
@@ -65,17 +62,11 @@ interface Device extends AutoCloseable {
   /** Copies GPU memory into an array, filling it completely. */
   void download(long from, long[] to) throws DeviceException;
 
-  /** Fills a range of GPU memory with the byte value 0 or -1. */
-  void fill(long address, int value, long bytes) throws DeviceException;
+  /** Fills a range of GPU memory with zeros. */
+  void clear(long address, long bytes) throws DeviceException;
 
-  /**
-   * Runs a kernel and waits for it.
-   *
-   * @param sharedBytes the shared memory per block
-   * @param arguments the structure that the kernel takes
-   */
-  void launch(String kernel, int blocks, int sharedBytes, ByteBuffer arguments)
-      throws DeviceException;
+  /** Runs a kernel and waits for it. The kernel is compiled unless its text was used recently. */
+  void launch(Kernel kernel, int blocks) throws DeviceException;
 
   @Override
   void close();

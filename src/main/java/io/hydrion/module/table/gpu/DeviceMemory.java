@@ -4,8 +4,10 @@ import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import com.github.benmanes.caffeine.cache.RemovalCause;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.IdentityHashMap;
 import java.util.List;
+import java.util.Set;
 
 /**
  * Manages device memory: per-query allocations, and column arrays, which are cached for later
@@ -14,19 +16,29 @@ import java.util.List;
 final class DeviceMemory {
   /*
    * Arrays of encoded columns never change, so each array is its own cache key and table changes
-   * need no invalidation. An evicted array is freed only when the query ends, because the query may
-   * still read it.
+   * need no invalidation. An evicted array is freed only when a scan has finished a part of its
+   * table, because the kernel may still read it.
    *
    * Columns of pinned tables have zero weight in the cache, so other columns never evict them.
+   * The cache shrinks by their size instead.
    *
    * A table has thousands of small arrays, so they are allocated and copied in batches. A batch is
    * dropped whole once a quarter of it is no longer cached, which bounds the waste.
    */
 
   /** The fraction of GPU memory used to cache columns. The rest is for per-query allocations. */
-  private static final double COLUMNS_SHARE = 0.7;
+  private static final double COLUMNS_SHARE = 0.6;
+
+  /** The fraction for one part of a table, and again for what a launch makes of its rows. */
+  private static final double PART_SHARE = 0.1;
 
   private static final long UNIT_BYTES = 1024;
+
+  /** Frees memory at the end of a try-with-resources statement. */
+  interface Scope extends AutoCloseable {
+    @Override
+    void close() throws DeviceException;
+  }
 
   /** A single GPU memory allocation that holds several column arrays. */
   private static final class Batch {
@@ -53,19 +65,21 @@ final class DeviceMemory {
   private final Device device;
   private final Cache<Object, Buffer> columns;
   private final List<Batch> dropped = new ArrayList<>();
-  private final List<Long> ofQuery = new ArrayList<>();
-  private final long columnBytesMax;
+  private final Set<Long> ofQuery = new HashSet<>();
+
+  /** The memory that was free or held columns when the query began. */
+  private long usableBytes;
+
   private long pinnedBytes;
   private long columnBytes;
 
-  DeviceMemory(Device device) throws DeviceException {
+  DeviceMemory(Device device) {
     this.device = device;
-    columnBytesMax = (long) (device.freeBytes() * COLUMNS_SHARE);
     columns =
         Caffeine.newBuilder()
             .weakKeys()
             .executor(Runnable::run)
-            .maximumWeight(columnBytesMax / UNIT_BYTES)
+            .maximumWeight(0)
             .weigher((Object array, Buffer buffer) -> buffer.weight())
             .removalListener(
                 (array, buffer, cause) -> {
@@ -74,6 +88,21 @@ final class DeviceMemory {
                   }
                 })
             .build();
+  }
+
+  /** Adapts the limits to the free memory, which other processes may have changed. */
+  void beginQuery() throws DeviceException {
+    usableBytes = device.freeBytes() + columnBytes;
+    freeEvicted();
+  }
+
+  private long columnBytesMax() {
+    return (long) (usableBytes * COLUMNS_SHARE);
+  }
+
+  /** Returns the size of the parts in which a table is scanned. */
+  long partBytes() {
+    return (long) (usableBytes * PART_SHARE);
   }
 
   private void removed(Buffer buffer, RemovalCause cause) {
@@ -96,7 +125,7 @@ final class DeviceMemory {
    *
    * @param isPinned whether to exempt them from eviction, up to a limit
    * @param check called before each batch; may throw
-   * @return each array's device address, valid until the query ends; 0 for an empty array
+   * @return each array's device address, valid until {@link #freeEvicted}; 0 for an empty array
    */
   IdentityHashMap<Object, Long> load(List<Object> arrays, boolean isPinned, Runnable check)
       throws DeviceException {
@@ -137,7 +166,7 @@ final class DeviceMemory {
 
   private void cache(Object array, Batch batch, long address, boolean isWanted) {
     long bytes = paddedBytes(array);
-    boolean isPinned = isWanted && pinnedBytes + bytes <= columnBytesMax / 2;
+    boolean isPinned = isWanted && pinnedBytes + bytes <= columnBytesMax() / 2;
     pinnedBytes += isPinned ? bytes : 0;
     columns.put(array, new Buffer(batch, address, bytes, isPinned));
   }
@@ -166,10 +195,10 @@ final class DeviceMemory {
     return address;
   }
 
-  /** Allocates GPU memory until the query ends, and fills it with the byte value 0 or -1. */
-  long filled(long bytes, int value) throws DeviceException {
+  /** Allocates memory that is filled with zeros, and freed when the query ends. */
+  long zeroed(long bytes) throws DeviceException {
     long address = allocate(bytes);
-    device.fill(address, value, Math.max(1, bytes));
+    device.clear(address, Math.max(1, bytes));
     return address;
   }
 
@@ -180,12 +209,25 @@ final class DeviceMemory {
     return address;
   }
 
+  /** Frees memory of the query before it ends. */
+  void free(long... addresses) throws DeviceException {
+    for (long address : addresses) {
+      ofQuery.remove(address);
+      device.free(address);
+    }
+  }
+
   /** Frees what the query has allocated, and columns that have been dropped. */
   void endQuery() throws DeviceException {
+    free(ofQuery.stream().mapToLong(Long::longValue).toArray());
+    freeEvicted();
+  }
+
+  /** Frees the columns that no longer fit into the cache, or whose table has been dropped. */
+  void freeEvicted() throws DeviceException {
+    long bytes = Math.max(0, columnBytesMax() - pinnedBytes);
+    columns.policy().eviction().orElseThrow().setMaximum(bytes / UNIT_BYTES);
     columns.cleanUp();
-    while (!ofQuery.isEmpty()) {
-      device.free(ofQuery.removeLast());
-    }
     if (!dropped.isEmpty()) {
       columns.asMap().values().removeIf(buffer -> buffer.batch.isSparse());
     }

@@ -3,20 +3,10 @@ package io.hydrion.module.table.gpu;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.module.table.gpu.DeviceException.Kind;
 import io.hydrion.util.OptionalDependency;
-import io.hydrion.util.io.OsErrors;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /** Loads the CUDA binding on first use, and explains what to install if that fails. */
 final class Driver {
-  /** The system property that names the directory with the kernels compiled by gpu/build. */
-  static final String FOLDER = "hydrion.gpu.folder";
-
-  private static final String NOT_BUILT =
-      "the kernels are not compiled: run ./hydrion build gpu and restart; see docs/guides/gpu.md";
-
   /**
    * The reason why the CUDA binding failed to load. It is cached because the JVM attempts class
    * initialization only once.
@@ -38,19 +28,6 @@ final class Driver {
     throw new DeviceException(Kind.ABSENT, failure);
   }
 
-  /** Reads the compiled CUDA kernels from disk. */
-  static byte[] kernels() throws DeviceException {
-    String folder = System.getProperty(FOLDER);
-    if (folder == null || !Files.exists(Path.of(folder, "kernels.fatbin"))) {
-      throw new DeviceException(Kind.FAILURE, NOT_BUILT);
-    }
-    try {
-      return Files.readAllBytes(Path.of(folder, "kernels.fatbin"));
-    } catch (IOException e) {
-      throw new DeviceException(Kind.FAILURE, "the kernels can't be read: " + OsErrors.text(e));
-    }
-  }
-
   private static String explain(LinkageError error) {
     Throwable cause = error;
     while (cause.getCause() != null) {
@@ -64,7 +41,8 @@ final class Driver {
       return "NVIDIA's driver (libcuda.so.1) is not installed";
     }
     if (message.contains("libcudart.so.13: cannot open")) {
-      return NOT_BUILT;
+      return "libcudart.so.13 is missing: run ./hydrion build gpu and restart; see"
+          + " docs/guides/gpu.md";
     }
     return "the native library of org.bytedeco:cuda can't be loaded: " + message;
   }

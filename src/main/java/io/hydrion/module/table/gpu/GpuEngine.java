@@ -1,6 +1,7 @@
 package io.hydrion.module.table.gpu;
 
 import io.hydrion.memory.NoMemoryException;
+import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
@@ -9,10 +10,12 @@ import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.encoding.Longs;
 import io.hydrion.module.table.encoding.Packer;
+import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.gpu.GpuStatus.Cause;
 import io.hydrion.module.table.gpu.GpuStatus.State;
-import io.hydrion.module.table.gpu.SharedDevice.Task;
+import io.hydrion.module.table.gpu.Launcher.Task;
+import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.Field;
 import io.hydrion.module.table.plan.Optimizer;
 import io.hydrion.module.table.plan.Plan;
@@ -28,8 +31,12 @@ import io.hydrion.module.table.plan.Plan.Union;
 import io.hydrion.module.table.plan.Plan.Window;
 import io.hydrion.util.time.Clock;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -123,14 +130,12 @@ public final class GpuEngine implements AutoCloseable {
     return new Packer() {
       @Override
       public Longs pack(long[] values, boolean isDelta, long start) {
-        return require(
-            query, (gpu, tracker) -> new Packing(gpu, tracker, isDelta, start).pack(values));
+        return require(query, gpu -> new Packing(gpu, isDelta, start).pack(values));
       }
 
       @Override
       public long[] unpack(Longs packed, boolean isDelta, long start) {
-        return require(
-            query, (gpu, tracker) -> new Packing(gpu, tracker, isDelta, start).unpack(packed));
+        return require(query, gpu -> new Packing(gpu, isDelta, start).unpack(packed));
       }
     };
   }
@@ -176,6 +181,9 @@ public final class GpuEngine implements AutoCloseable {
      */
     private @Nullable UnsupportedException refusal;
 
+    /** Why the device is not used, if it has refused nothing. */
+    private String idleReason = "the device has nothing to do in this plan";
+
     /** The plan's rows, if the device has computed all of them. */
     private @Nullable Result whole;
 
@@ -192,7 +200,7 @@ public final class GpuEngine implements AutoCloseable {
     }
 
     String reason() {
-      return refusal == null ? "the device has nothing to do in this plan" : refusal.getMessage();
+      return refusal == null ? idleReason : refusal.getMessage();
     }
 
     /**
@@ -204,9 +212,17 @@ public final class GpuEngine implements AutoCloseable {
         return plan;
       }
       if (Pipeline.isPipeline(plan)) {
-        // Offload a plain row pipeline only at the plan's root, where its rows must be materialized
-        // anyway. Below other operators, the CPU streams them.
-        Plan rest = choice == Choice.GPU || isSelective(plan) ? offload(plan, this::select) : null;
+        // Offload a plain row pipeline only where its rows must be materialized anyway. Below most
+        // operators, the CPU streams them.
+        Function<Result, Plan> keep =
+            rows -> {
+              whole = rows;
+              return plan;
+            };
+        Plan rest =
+            choice == Choice.GPU || isSelective(plan)
+                ? offload(plan, input -> select(input, keep))
+                : null;
         return rest != null ? rest : replace(plan);
       }
       if (choice == Choice.GPU
@@ -219,14 +235,9 @@ public final class GpuEngine implements AutoCloseable {
       return replace(plan);
     }
 
-    /**
-     * Returns whether a pipeline is worth running on the GPU: it has filters or joins, and no index
-     * or row group bounds already skip most of its rows.
-     */
+    /** Returns whether the GPU would do more for a pipeline than copy its rows. */
     private static boolean isSelective(Plan plan) {
-      Scan scan = Pipeline.scan(plan);
-      return (Pipeline.hasJoin(plan) || hasFilter(plan))
-          && CpuEngine.rowsToScan(scan) >= Math.min(ROWS_MIN, scan.table().snapshot().rows());
+      return Pipeline.hasJoin(plan) || hasFilter(plan);
     }
 
     private static boolean hasFilter(Plan plan) {
@@ -242,7 +253,7 @@ public final class GpuEngine implements AutoCloseable {
         case Join join ->
             new Join(
                 replace(join.left()),
-                replace(join.right()),
+                buildSide(join.right()),
                 join.kind(),
                 join.leftKeys(),
                 join.rightKeys(),
@@ -279,10 +290,31 @@ public final class GpuEngine implements AutoCloseable {
           Plan sorted = sort(sort, limit.offset(), limit.count());
           yield sorted != null ? sorted : new Limit(sortOnCpu(sort), limit.offset(), limit.count());
         }
+        case Limit limit when limit.input() instanceof Project project ->
+            new Project(
+                replace(new Limit(project.input(), limit.offset(), limit.count())),
+                project.expressions(),
+                project.names());
         case Limit limit -> new Limit(replace(limit.input()), limit.offset(), limit.count());
         case Union union -> new Union(union.inputs().stream().map(this::replace).toList());
         default -> plan;
       };
+    }
+
+    /** Replaces the build side of a join that the CPU probes. It is materialized in any case. */
+    private Plan buildSide(Plan plan) {
+      boolean fits = !plan.fields().isEmpty() && plan.fields().size() <= Schema.COLUMNS_MAX;
+      if (!fits || !Pipeline.isPipeline(plan) || !isSelective(plan)) {
+        return replace(plan);
+      }
+      Plan rows = offload(plan, input -> select(input, this::asScan));
+      return rows != null ? rows : replace(plan);
+    }
+
+    private Plan asScan(Result rows) {
+      ResultTableBuilder table = new ResultTableBuilder(rows.fields(), query.budget());
+      rows.pages().forEach(table::add);
+      return new Scan("rows", table.build());
     }
 
     /**
@@ -292,7 +324,7 @@ public final class GpuEngine implements AutoCloseable {
      */
     private @Nullable Plan offload(Plan input, Operator operator) {
       if (!Pipeline.isPipeline(input)
-          || (choice == Choice.AUTO && !isForDevice(Pipeline.scan(input).table()))) {
+          || (choice == Choice.AUTO && !isWorthwhile(Pipeline.scan(input)))) {
         return null;
       }
       long heapBytes = query.budget().bytes();
@@ -311,6 +343,19 @@ public final class GpuEngine implements AutoCloseable {
       query.budget().release(query.budget().bytes() - heapBytes);
       refusal = refusal == null ? why : refusal;
       return null;
+    }
+
+    /** Returns whether a scan is still large when indexes and row group bounds have been used. */
+    private boolean isWorthwhile(Scan scan) {
+      if (!isForDevice(scan.table())) {
+        return false;
+      }
+      long rows = CpuEngine.rowsToScan(scan);
+      if (rows < Math.min(ROWS_MIN, scan.table().snapshot().rows() / 2)) {
+        idleReason = "it reads only " + rows + " of the rows of " + scan.name();
+        return false;
+      }
+      return true;
     }
 
     private <T> T run(Task<T> task) throws UnsupportedException {
@@ -332,16 +377,45 @@ public final class GpuEngine implements AutoCloseable {
     }
 
     private @Nullable Plan group(Aggregate plan) {
+      Expression distinct = distinctArgument(plan);
+      if (distinct != null) {
+        return groupTwice(plan, distinct);
+      }
       return offload(
           plan.input(),
           input -> {
             Aggregation groups = compile(input, pipeline -> new Aggregation(plan, pipeline));
-            Plan rows =
-                isDryRun
-                    ? plan
-                    : new Scan("groups", run((gpu, memory) -> groups.run(gpu, memory, query)));
+            Plan rows = isDryRun ? plan : new Scan("groups", run(groups::run));
             return succeeded("groups", input, rows);
           });
+    }
+
+    /** Returns the argument that all aggregates have, if they all take its distinct values. */
+    private static @Nullable Expression distinctArgument(Aggregate plan) {
+      Expression argument = plan.calls().isEmpty() ? null : plan.calls().getFirst().argument();
+      Predicate<AggregateCall> isSame =
+          call ->
+              call.distinct() && !call.kind().sorts() && Objects.equals(call.argument(), argument);
+      return plan.calls().stream().allMatch(isSame) ? argument : null;
+    }
+
+    /**
+     * Has the GPU find the distinct values of each group, and leaves their aggregates to the CPU.
+     */
+    private @Nullable Plan groupTwice(Aggregate plan, Expression argument) {
+      List<Expression> keys = new ArrayList<>(plan.keys());
+      keys.add(argument);
+      Plan values =
+          group(new Aggregate(plan.input(), keys, List.of(), Collections.nCopies(keys.size(), "")));
+      if (values == null) {
+        return null;
+      }
+      Expression value = values.columns().getLast();
+      return new Aggregate(
+          values,
+          values.columns().subList(0, plan.keys().size()),
+          plan.calls().stream().map(call -> AggregateCall.of(call.kind(), value)).toList(),
+          plan.names());
     }
 
     private Plan sortOnCpu(Sort sort) {
@@ -361,17 +435,17 @@ public final class GpuEngine implements AutoCloseable {
         throw new UnsupportedException("a sort or a limit of joined rows");
       }
       SortedRows rows = compile(sort.input(), pipeline -> new SortedRows(sort, pipeline));
-      return isDryRun
-          ? sort
-          : rows.fetch(run((gpu, memory) -> rows.run(gpu, memory, offset, count, query)), query);
+      return isDryRun ? sort : rows.fetch(run(gpu -> rows.run(gpu, offset, count)), query);
     }
 
     /**
      * Runs a pipeline on the GPU, computing either all result columns or only the set of matching
      * rows. The latter is preferred for strings, which the CPU copies faster than it could
      * dictionary-encode them for the GPU.
+     *
+     * @param use turns the result into a plan, if the GPU has computed all columns
      */
-    private Plan select(Plan plan) throws UnsupportedException {
+    private Plan select(Plan plan, Function<Result, Plan> use) throws UnsupportedException {
       boolean isFilter = !Pipeline.hasJoin(plan) && hasFilter(plan);
       if (isFilter
           && plan.fields().stream().anyMatch(f -> f.type().storage() == Type.Storage.BYTES)) {
@@ -386,10 +460,7 @@ public final class GpuEngine implements AutoCloseable {
         }
         return filter(plan);
       }
-      if (!isDryRun) {
-        whole = run((gpu, memory) -> projection.run(gpu, memory, query));
-      }
-      return succeeded("rows", plan, plan);
+      return succeeded("rows", plan, isDryRun ? plan : use.apply(run(projection::run)));
     }
 
     /**
@@ -399,11 +470,11 @@ public final class GpuEngine implements AutoCloseable {
     private <T> T compile(Plan plan, Compiler<T> compiler) throws UnsupportedException {
       T dry =
           compiler.compile(
-              Pipeline.of(plan, right -> new Result(right.fields(), List.of()), query.budget()));
+              new Pipeline(plan, right -> new Result(right.fields(), List.of()), query.budget()));
       return isDryRun || !Pipeline.hasJoin(plan)
           ? dry
           : compiler.compile(
-              Pipeline.of(plan, right -> CpuEngine.execute(right, query), query.budget()));
+              new Pipeline(plan, right -> CpuEngine.execute(right, query), query.budget()));
     }
   }
 

@@ -1,50 +1,113 @@
 package io.hydrion.module.table.gpu;
 
+import static io.hydrion.module.table.gpu.ColumnReader.LANES;
+
+import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.encoding.Layout;
 import io.hydrion.module.table.encoding.Longs;
 import io.hydrion.module.table.encoding.Packed;
 import io.hydrion.module.table.encoding.Packer;
-import java.nio.ByteBuffer;
+import io.hydrion.module.table.gpu.Code.Register;
+import java.util.List;
 
 /**
- * Implements {@link Packer}'s operations on the GPU, with the kernels of {@code gpu/pack.h}. It
- * decodes all encodings, but always encodes with bit packing.
+ * Implements {@link Packer}'s operations on the GPU. It decodes all encodings, but always encodes
+ * with bit packing. Differences and sums wrap around.
  */
-record Packing(Device device, DeviceMemory memory, boolean isDelta, long start) {
+record Packing(Launcher launcher, boolean isDelta, long start) {
+  private static final int VALUES_PER_LANE = Scratch.ROWS / LANES;
+
   Longs pack(long[] values) throws DeviceException {
     int size = values.length;
-    long[] bounds = {Long.MAX_VALUE, Long.MIN_VALUE};
-    long boundsAddress = memory.upload(bounds);
-    ByteBuffer pack = Structure.buffer(7 * 8);
-    pack.putLong(memory.upload(values)).putLong(size).putLong(isDelta ? 1 : 0).putLong(start);
-    pack.putLong(boundsAddress);
-    device.launch("findBounds", device.blocks(size), 0, pack.duplicate().rewind());
-    device.download(boundsAddress, bounds);
+    long from = launcher.memory().upload(values);
+    long boundsAddress = launcher.memory().upload(new long[] {Long.MAX_VALUE, Long.MIN_VALUE});
+    launcher.forEach(findBounds(from, boundsAddress), size, 1);
+    long[] bounds = launcher.download(boundsAddress, 2);
     int bits = Packed.bits(bounds[0], bounds[1]);
-    long[] words = new long[Packed.words(size, bits)];
-    long to = memory.filled(8L * words.length, 0);
-    device.launch("packBits", device.blocks(size), 0, pack.putLong(bits).putLong(to).flip());
-    device.download(to, words);
-    return new Packed(size, bounds[0], bits, words);
+    int words = Packed.words(size, bits);
+    long to = launcher.memory().allocate(8L * words);
+    long lanes = (long) Math.ceilDiv(size, Scratch.ROWS) * LANES;
+    launcher.forEach(packBits(from, size, bounds[0], bits, to), lanes, VALUES_PER_LANE);
+    return new Packed(size, bounds[0], bits, launcher.download(to, words));
   }
 
-  long[] unpack(Longs packed) throws DeviceException {
-    int size = packed.size();
-    int blocks = device.blocks(size);
-    long to = memory.allocate(8L * size);
-    Layout layout = Layout.of(packed);
-    ByteBuffer unpack = Structure.buffer((Pass.COLUMN_LONGS + 5) * 8);
-    unpack.putLong(layout.encoding().ordinal()).putLong(layout.bits()).putLong(layout.base());
-    unpack.putLong(memory.upload(layout.data()));
-    unpack.putLong(layout.more() == null ? 0 : memory.upload(layout.more()));
-    unpack.position(Pass.COLUMN_LONGS * 8).putLong(size).putLong(device.part(size));
-    unpack.putLong(start).putLong(to).putLong(memory.allocate(8L * blocks)).flip();
-    device.launch("unpackValues", blocks, 0, unpack);
+  /** Emits the code that reads a value, or its difference from the one before it. */
+  private Register numberToStore(Kernel kernel, Register values, Register index) {
+    Code code = kernel.start;
+    Register address = code.address(values, index, 8);
+    Register number = code.b64("ld.global.nc.u64", Code.at(address, 0));
     if (isDelta) {
-      device.launch("sumDifferences", blocks, 0, unpack);
+      Register before = code.b64("mov.b64", kernel.constant(start));
+      code.when(code.predicate("setp.ne.s64", index, 0))
+          .emit("ld.global.nc.u64", before, Code.at(address, -8));
+      code.emit("sub.s64", number, number, before);
     }
-    long[] values = new long[size];
-    device.download(to, values);
-    return values;
+    return number;
+  }
+
+  private Kernel findBounds(long values, long bounds) {
+    Kernel kernel = new Kernel("findBounds");
+    Code code = kernel.start;
+    Register low = code.b64("mov.b64", Long.MAX_VALUE);
+    Register high = code.b64("mov.b64", Long.MIN_VALUE);
+    kernel.forEachItem(
+        1,
+        index -> {
+          Register number = numberToStore(kernel, kernel.constant(values), index);
+          code.emit("min.s64", low, low, number);
+          code.emit("max.s64", high, high, number);
+        });
+    Register address = kernel.constant(bounds);
+    code.emit("red.global.min.s64", Code.at(address, 0), low);
+    code.emit("red.global.max.s64", Code.at(address, 8), high);
+    return kernel;
+  }
+
+  /** Each item is one lane of a block of {@link Packed}, whose words no other thread writes. */
+  private Kernel packBits(long values, int size, long base, int bits, long words) {
+    Kernel kernel = new Kernel("packBits");
+    Code code = kernel.start;
+    Register from = kernel.constant(values);
+    Register end = kernel.constant(size);
+    Register low = kernel.constant(base);
+    kernel.forEachItem(
+        1,
+        item -> {
+          Register block = code.b64("div.s64", item, LANES);
+          Register lane = code.b64("rem.s64", item, LANES);
+          Register first = code.b64("mad.lo.s64", block, Scratch.ROWS, lane);
+          Register firstWord = code.b64("mad.lo.s64", block, Packed.words(1, bits), lane);
+          Register to = code.address(kernel.constant(words), firstWord, 8);
+          Register word = code.b64("mov.b64", 0);
+          for (int i = 0; i < VALUES_PER_LANE; i++) {
+            Register index = code.b64("add.s64", first, i * LANES);
+            Register offset = code.b64("mov.b64", 0);
+            code.ifTrue(
+                code.predicate("setp.lt.s64", index, end),
+                () -> code.emit("sub.s64", offset, numberToStore(kernel, from, index), low));
+            int shift = i * bits % Long.SIZE;
+            code.emit("or.b64", word, word, code.b64("shl.b64", offset, shift));
+            if (shift + bits >= Long.SIZE) {
+              code.emit("st.global.u64", Code.at(to, i * bits / Long.SIZE * LANES * 8), word);
+              // Unlike in Java, a shift by 64 bits gives 0.
+              code.emit("shr.u64", word, offset, Long.SIZE - shift);
+            }
+          }
+        });
+    return kernel;
+  }
+
+  long[] unpack(Longs packed) throws DeviceException, UnsupportedException {
+    int size = packed.size();
+    long to = launcher.memory().allocate(8L * size);
+    TileLoop loop = new TileLoop("unpackValues", new int[] {size});
+    Register value = ColumnReader.read(loop, List.of(Layout.of(packed)));
+    loop.body.emit(
+        "st.global.u64", loop.body.element(loop.kernel.constant(to), loop.row, 8), value);
+    loop.run(launcher, false, Launcher.ROWS_MAX, rows -> launcher.launch(loop.kernel, rows));
+    if (isDelta) {
+      PrefixSum.run(launcher, to, size, start);
+    }
+    return launcher.download(to, size);
   }
 }

@@ -3,21 +3,15 @@ package io.hydrion.module.table.gpu;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.RowGroup;
-import io.hydrion.module.table.TableSnapshot;
+import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Result;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.Doubles;
-import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.encoding.Layout;
-import io.hydrion.module.table.encoding.Segment;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Input;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.Rewriter;
-import io.hydrion.module.table.gpu.Program.Digit;
-import io.hydrion.module.table.gpu.Program.Operation;
-import io.hydrion.module.table.gpu.Program.Value;
 import io.hydrion.module.table.plan.Field;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Filter;
@@ -35,16 +29,10 @@ import java.util.Map;
  * Its expressions refer to source columns, numbered with the table's columns first, followed by
  * those of the joins' build sides.
  */
-final class Pipeline implements Program.Sources {
-  /**
-   * The maximum number of joins in a GPU pipeline. The kernel keeps the currently matched row of
-   * each join.
-   */
-  private static final int JOINS_MAX = 4;
-
+final class Pipeline {
   /**
    * The maximum number of rows that joins may produce from one input row. It is limited because a
-   * running GPU kernel cannot be cancelled.
+   * launch has at least one tile of rows, and cannot be cancelled.
    */
   static final int MATCHES_MAX = 1024;
 
@@ -54,48 +42,41 @@ final class Pipeline implements Program.Sources {
   }
 
   /** A filter or join probe that is applied to each row. */
-  private sealed interface Step {}
+  sealed interface Step {}
 
-  private record Condition(Expression expression) implements Step {}
+  record Condition(Expression expression) implements Step {}
 
-  private record Probe(int join, List<Expression> keys) implements Step {}
+  record Probe(JoinTable table, List<Expression> keys) implements Step {}
 
   /**
-   * The build side of a GPU join.
+   * The rows of a join's build side, after a row 0 that is all NULL.
    *
-   * @param keys each row's join key, packed into a non-negative mixed-radix number with one digit
-   *     per key column
+   * @param first the number of its first source column
    */
-  record Build(JoinKind kind, List<Digit> digits, long[] keys) {
-    boolean keepsAllMatches() {
-      return kind == JoinKind.INNER || kind == JoinKind.LEFT;
-    }
-  }
+  private record Build(JoinKind kind, int first, List<Vector> columns) {}
 
   private final Executor executor;
   private final Budget memory;
   private final Scan scan;
-  private final TableSnapshot snapshot;
+  private final List<RowGroup> rowGroups;
   private final Map<Integer, ColumnSource> known = new HashMap<>();
+  private final Map<Expression, Lookup> lookups = new HashMap<>();
   private final List<Step> steps = new ArrayList<>();
   private final List<Build> builds = new ArrayList<>();
   private final List<Expression> columns;
   private int sources;
+  private long matchesMax = 1;
 
-  private Pipeline(Plan plan, Executor executor, Budget memory) throws UnsupportedException {
+  Pipeline(Plan plan, Executor executor, Budget memory) throws UnsupportedException {
     this.executor = executor;
     this.memory = memory;
     scan = scan(plan);
-    snapshot = scan.table().snapshot();
     sources = scan.schema().columns().size();
-    if (snapshot.schema().version() != scan.schema().version()) {
+    if (scan.table().snapshot().schema().version() != scan.schema().version()) {
       throw new UnsupportedException("a schema that has changed");
     }
+    rowGroups = CpuEngine.groupsToScan(scan);
     columns = flatten(plan);
-  }
-
-  static Pipeline of(Plan plan, Executor executor, Budget memory) throws UnsupportedException {
-    return new Pipeline(plan, executor, memory);
   }
 
   /** The table scan that feeds a plan, which must be a pipeline. */
@@ -134,38 +115,36 @@ final class Pipeline implements Program.Sources {
     return scan;
   }
 
+  /** Returns the row groups that neither their bounds nor an index rule out. */
   List<RowGroup> rowGroups() {
-    return snapshot.groups();
+    return rowGroups;
   }
 
   long rows() {
-    return snapshot.rows();
+    return rowGroups.stream().mapToLong(RowGroup::live).sum();
   }
 
-  /**
-   * Returns the maximum number of rows that this GPU pipeline's joins may produce. {@link Pass}
-   * enforces the limit.
-   */
+  /** Returns the maximum number of rows that the joins make of one row. */
+  long matchesMax() {
+    return matchesMax;
+  }
+
+  /** Returns the maximum number of rows that the pipeline yields. */
   long rowsMax() {
-    return builds.stream().anyMatch(Build::keepsAllMatches)
-        ? Math.max(rows(), Math.min(rows() * MATCHES_MAX, Integer.MAX_VALUE))
-        : rows();
+    return rows() * matchesMax;
   }
 
-  /**
-   * Returns an upper bound for the table's row numbers. Fails if they would not fit the ints that
-   * the EMIT instruction writes.
-   */
-  long rowNumbers() throws UnsupportedException {
-    long numbers = (long) rowGroups().size() * RowGroup.ROWS;
+  /** Returns the bits that a row's number needs. Fails if it would not fit into an int. */
+  int rowBits() throws UnsupportedException {
+    long numbers = (long) rowGroups.size() * RowGroup.ROWS;
     if (numbers > Integer.MAX_VALUE) {
       throw new UnsupportedException("too many row groups");
     }
-    return numbers;
+    return Long.SIZE - Long.numberOfLeadingZeros(numbers | 1);
   }
 
-  List<Build> builds() {
-    return builds;
+  List<Step> steps() {
+    return steps;
   }
 
   /**
@@ -199,26 +178,25 @@ final class Pipeline implements Program.Sources {
   private List<Expression> join(Join join, List<Expression> left) throws UnsupportedException {
     boolean hasRight = join.kind() == JoinKind.INNER || join.kind() == JoinKind.LEFT;
     boolean isPlain = join.condition().equals(Expressions.TRUE);
-    if (join.leftKeys().isEmpty() || builds.size() == JOINS_MAX) {
-      throw new UnsupportedException("a join without keys, or more than %d joins", JOINS_MAX);
+    if (join.leftKeys().isEmpty()) {
+      throw new UnsupportedException("a join without keys");
     }
     if (join.kind() != JoinKind.INNER && !isPlain) {
       throw new UnsupportedException("a %s join with a condition", join.kind());
     }
     Plan right = join.right();
-    int number = builds.size();
+    int width = right.fields().size();
     List<Vector> rows = rows(right, join.rightKeys());
-    builds.add(build(join.kind(), rows.subList(right.fields().size(), rows.size())));
-    steps.add(new Probe(number, resolve(join.leftKeys(), left)));
+    JoinTable table = new JoinTable(join.kind(), rows.subList(width, rows.size()), memory);
+    matchesMax *= table.matchesMax();
+    if (matchesMax > MATCHES_MAX) {
+      throw new UnsupportedException("joins that may find %d matches for a row", matchesMax);
+    }
+    builds.add(new Build(join.kind(), sources, rows));
+    steps.add(new Probe(table, resolve(join.leftKeys(), left)));
     List<Expression> both = new ArrayList<>(left);
-    for (int i = 0; i < right.fields().size() && hasRight; i++) {
-      Type type = right.fields().get(i).type();
-      Layout layout = Layout.of(Segment.encode(rows.get(i)));
-      if (layout != null) {
-        known.put(
-            sources, ColumnSource.of(type, number, List.of(layout), join.kind() == JoinKind.LEFT));
-      }
-      both.add(new Input(sources++, type));
+    for (int i = 0; i < width && hasRight; i++) {
+      both.add(new Input(sources++, right.fields().get(i).type()));
     }
     if (!isPlain) {
       steps.add(new Condition(resolve(List.of(join.condition()), both).getFirst()));
@@ -228,7 +206,7 @@ final class Pipeline implements Program.Sources {
 
   /**
    * Computes the build-side rows whose join keys are not NULL, with the keys appended as extra
-   * columns.
+   * columns. A row of NULLs comes first.
    */
   private List<Vector> rows(Plan right, List<Expression> keys) {
     List<Expression> all = new ArrayList<>(right.columns());
@@ -241,6 +219,7 @@ final class Pipeline implements Program.Sources {
         executor.execute(new Project(new Filter(right, Expressions.and(present)), all, names));
     List<ColumnBuilder> columns =
         all.stream().map(column -> new ColumnBuilder(column.type(), memory)).toList();
+    columns.forEach(ColumnBuilder::appendNull);
     for (Result.Page page : result.pages()) {
       for (int i = 0; i < columns.size(); i++) {
         columns.get(i).append(page.columns().get(i));
@@ -249,58 +228,39 @@ final class Pipeline implements Program.Sources {
     return columns.stream().map(ColumnBuilder::view).toList();
   }
 
-  private static Build build(JoinKind kind, List<Vector> keys) throws UnsupportedException {
-    List<Digit> digits = new ArrayList<>();
-    long[] numbers = new long[keys.getFirst().size()];
-    long size = 1;
-    for (Vector key : keys) {
-      boolean isFloat = key.type().isFloat();
-      if (key.type().storage() == Type.Storage.BYTES) {
-        throw new UnsupportedException("a join by texts");
-      }
-      long[] values = new long[numbers.length];
-      long low = Long.MAX_VALUE;
-      long high = Long.MIN_VALUE;
-      for (int i = 0; i < values.length; i++) {
-        values[i] = isFloat ? Doubles.order(key.doubles()[i]) : key.longs()[i];
-        low = Math.min(low, values[i]);
-        high = Math.max(high, values[i]);
-      }
-      Digit digit = Program.digit(key.type(), new Value(low, high, false, null));
-      for (int i = 0; i < values.length; i++) {
-        numbers[i] += (values[i] - digit.low()) * size;
-      }
-      size = Program.product(size, digit.size());
-      digits.add(digit);
+  /** Returns the index of the join whose build side has a source column, or -1 for the table. */
+  int joinOf(int column) {
+    int join = builds.size() - 1;
+    while (join >= 0 && builds.get(join).first > column) {
+      join--;
     }
-    return new Build(kind, digits, numbers);
+    return join;
   }
 
-  /** Emits the GPU instructions for this pipeline's filters and join probes. */
-  void compile(Program to) throws UnsupportedException {
-    for (Step step : steps) {
-      switch (step) {
-        case Condition condition -> to.filter(condition.expression);
-        case Probe probe -> {
-          to.joinKey(probe.keys, builds.get(probe.join).digits);
-          to.emit(Operation.PROBE, probe.join, 0);
-        }
+  /** Precomputes an expression over one column of the table, or over one join's build side. */
+  Lookup lookup(Expression e) throws UnsupportedException {
+    Lookup lookup = lookups.get(e);
+    if (lookup == null) {
+      int[] inputs = Rewriter.inputs(e).intStream().distinct().sorted().toArray();
+      int join = inputs.length == 0 ? -1 : joinOf(inputs[0]);
+      if (join >= 0 && join == joinOf(inputs[inputs.length - 1])) {
+        Build build = builds.get(join);
+        Expression ofBuild = Rewriter.shift(e, -build.first);
+        lookup = Lookup.ofRows(ofBuild, build.columns, build.kind == JoinKind.LEFT, memory);
+      } else if (inputs.length == 1) {
+        lookup = Lookup.ofColumn(e, source(inputs[0]), rows(), memory);
+      } else {
+        throw new UnsupportedException("a function of %d columns", inputs.length);
       }
+      lookups.put(e, lookup);
     }
+    return lookup;
   }
 
-  @Override
-  public Budget memory() {
-    return memory;
-  }
-
-  @Override
-  public ColumnSource get(int column) throws UnsupportedException {
+  /** Returns a column of the table. */
+  ColumnSource source(int column) throws UnsupportedException {
     ColumnSource source = known.get(column);
     if (source == null) {
-      if (column >= scan.schema().columns().size()) {
-        throw new UnsupportedException("texts of a join that hardly repeat");
-      }
       source = read(scan.schema().columns().get(column));
       known.put(column, source);
     }
@@ -309,7 +269,7 @@ final class Pipeline implements Program.Sources {
 
   private ColumnSource read(Column column) throws UnsupportedException {
     List<Layout> layouts = new ArrayList<>();
-    for (RowGroup group : snapshot.groups()) {
+    for (RowGroup group : rowGroups) {
       int at = group.columns().indexOf(column.id());
       boolean isRetyped =
           !column.retyped().isEmpty() && group.version() < column.retyped().getLast().until();
@@ -322,6 +282,6 @@ final class Pipeline implements Program.Sources {
       }
       layouts.add(layout);
     }
-    return ColumnSource.of(column.type(), -1, layouts, false);
+    return ColumnSource.of(column.type(), layouts);
   }
 }

@@ -5,65 +5,70 @@ import io.hydrion.module.table.cpu.Result;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.StringTable;
 import io.hydrion.module.table.expression.Expression;
-import io.hydrion.module.table.gpu.Program.Operation;
-import io.hydrion.module.table.gpu.Program.Value;
+import io.hydrion.module.table.gpu.Code.Register;
 import io.hydrion.module.table.plan.Plan;
 import java.util.ArrayList;
 import java.util.List;
 
-/**
- * Computes all columns of a pipeline's rows, in the order of its table. A first pass counts the
- * rows, so that the second allocates no more than they need.
- */
+/** Computes all columns of a pipeline's rows, in the order of its table. */
 final class Projection {
   /**
-   * The maximum number of result columns on the GPU. The first 64-bit word of each output row has
-   * one flag bit per column.
+   * The maximum number of result columns on the GPU. A record has the row's number, a word with a
+   * NULL flag for each column, and then the values.
    */
-  private static final int COLUMNS_MAX = Long.SIZE - 1;
+  private static final int COLUMNS_MAX = Long.SIZE;
+
+  private static final int FLAGS = 1;
+  private static final int VALUES = 2;
 
   private static final int CELLS_PER_PAGE = 1 << 16;
 
   private final Plan plan;
-  private final Pipeline pipeline;
-  private final Program program;
+  private final Pass pass;
   private final List<Value> values = new ArrayList<>();
-  private final long rowNumbers;
+  private final int rowBits;
 
   Projection(Plan plan, Pipeline pipeline) throws UnsupportedException {
     this.plan = plan;
-    this.pipeline = pipeline;
     if (plan.fields().size() > COLUMNS_MAX) {
       throw new UnsupportedException("more than %d results", COLUMNS_MAX);
     }
-    rowNumbers = pipeline.rowNumbers();
-    program = new Program(pipeline, pipeline.rows());
-    pipeline.compile(program);
-    program.emit(Operation.EMIT, 1, 0);
+    rowBits = pipeline.rowBits();
+    pass = new Pass("projectRows", pipeline);
+    Code code = pass.loop.body;
+    Register flags = code.b64("mov.b64", 0);
+    List<Register> words = new ArrayList<>(List.of(pass.rowNumber(), flags));
     for (Expression column : plan.columns()) {
-      Value value = program.compile(pipeline.resolve(column));
-      program.emit(Operation.STORE, values.size(), 0);
+      Value value = pass.program.number(pipeline.resolve(column));
+      if (value.isNull() != null) {
+        code.when(value.isNull()).emit("or.b64", flags, flags, 1L << values.size());
+      }
+      words.add(value.register());
       values.add(value);
     }
+    Records.append(pass.kernel, code, words);
+    pass.kernel.checkSize();
   }
 
-  Result run(Device device, DeviceMemory memory, Query query)
-      throws DeviceException, UnsupportedException {
-    Pass pass = new Pass(device, memory, pipeline, program, query);
-    int width = 1 + values.size();
-    long size = pass.emit(0, width).size();
+  /** Sorts and copies the rows of each launch, so the device never holds the whole result. */
+  Result run(Launcher launcher) throws DeviceException, UnsupportedException {
+    int width = VALUES + values.size();
+    int step = CELLS_PER_PAGE / width;
     List<Result.Page> pages = new ArrayList<>();
-    if (size > 0) {
-      query.check();
-      long address = pass.gather(pass.emit(size, width), width, rowNumbers - 1);
-      int step = CELLS_PER_PAGE / width;
-      for (long from = 0; from < size; from += step) {
-        query.check();
-        long[] cells = new long[(int) Math.min(step, size - from) * width];
-        device.download(address + 8 * from * width, cells);
-        pages.add(page(cells, width, query));
-      }
-    }
+    pass.run(
+        launcher,
+        launcher.rowsMax(2 * 8L * width),
+        rows -> {
+          Records found =
+              Records.collect(
+                  launcher, pass.kernel, width, rows, () -> launcher.launch(pass.kernel, rows));
+          Records sorted = RadixSort.sort(launcher, found, 0, rowBits);
+          for (long from = 0; from < sorted.size(); from += step) {
+            int n = (int) Math.min(step, sorted.size() - from);
+            pages.add(page(sorted.download(launcher, from, n), width, launcher.query()));
+          }
+          launcher.memory().free(sorted.address());
+        });
     return new Result(plan.fields(), pages);
   }
 
@@ -76,8 +81,8 @@ final class Projection {
       ColumnBuilder to = columns.get(i);
       StringTable texts = values.get(i).texts();
       for (int at = 0; at < cells.length; at += width) {
-        long value = cells[at + 1 + i];
-        if (((cells[at] >> i) & 1) != 0) {
+        long value = cells[at + VALUES + i];
+        if (((cells[at + FLAGS] >> i) & 1) != 0) {
           to.appendNull();
         } else if (texts != null) {
           to.appendValue(texts.pool().get((int) value));

@@ -37,6 +37,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Random;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 
 /**
  * Tests the GPU by comparing each kernel's results with the CPU's. The test data is large enough
@@ -48,10 +49,12 @@ public final class SelfTest {
    * The maximum number of GPU multiprocessors that the self-test uses. Exercising more would take
    * more rows, time and heap.
    */
-  private static final int PROCESSORS_MAX = 8;
+  private static final int PROCESSORS_MAX = 4;
 
   private static final int TILES_PER_BLOCK = 2;
   private static final int WORDS = 50;
+  private static final String REPORT =
+      "; please report this with the names of the GPU and its driver";
 
   /** The schema of the test table, whose columns together cover every encoding. */
   private static final Schema SCHEMA =
@@ -75,29 +78,25 @@ public final class SelfTest {
    */
   private static final String[] EXPRESSIONS = {
     "id * 3 - run + medium",
-    "d * 2 + f - some / d",
+    "d * 2 + f - some / (d + 1)",
     "CASE WHEN few IS NULL OR (d <= f AND NOT sparse = 0) THEN wide ELSE many END",
-    "UPPER(word)"
+    "UPPER(word)",
+    "ABS(-wide) % (2 * few - 5) + wide % 7",
+    "ABS(-d) > 9.5 AND d < f AND NOT (d = 2.0 OR f <= 1.0 OR f >= 3.0 AND d <> 1.5 AND f < 9.0)"
   };
 
-  private interface Check {
-    boolean passes() throws DeviceException, UnsupportedException;
-  }
-
-  private final Device device;
-  private final DeviceMemory memory;
+  private final Launcher launcher;
   private final Budget heap;
   private final Query query;
   private final Consumer<String> passed;
   private final int rows;
   private final Random random = new Random(1);
 
-  private SelfTest(Device device, Budget heap, Consumer<String> passed) throws DeviceException {
-    this.device = device;
+  private SelfTest(Device device, Budget heap, Consumer<String> passed) {
     this.heap = heap;
     this.passed = passed;
-    memory = new DeviceMemory(device);
     query = new Query(Runnable::run, 1, heap.child(), Clock.system());
+    launcher = new Launcher(device, new DeviceMemory(device), query);
     // Subtract a few rows, so that the last batch is only partly filled.
     rows = TILES_PER_BLOCK * device.blocks(Integer.MAX_VALUE) * Scratch.ROWS - 77;
   }
@@ -129,37 +128,39 @@ public final class SelfTest {
   static void run(Device device, Budget heap, Consumer<String> passed) throws DeviceException {
     device.limitProcessors(PROCESSORS_MAX);
     SelfTest test = new SelfTest(device, heap, passed);
-    try {
+    try (DeviceMemory.Scope scope = test.launcher.memory()::clear) {
       test.checkAll();
     } finally {
       device.limitProcessors(Integer.MAX_VALUE);
-      test.memory.clear();
     }
   }
 
   private void checkAll() throws DeviceException {
     Plan table = new Scan("t", table());
-    check("few groups, combined in warps", () -> groups(table, "few"));
-    check("groups in shared memory", () -> groups(table, "some"));
-    check("groups in a hash table", () -> groups(table, "many"));
-    check("a sort", () -> sort(filter(table, "word LIKE '%1%' OR some < 200")));
-    check("a filter and a projection", () -> projection(filter(table, "some > 50")));
-    check("a join with several matches", () -> groups(join(table), "few"));
-    check("bit packing", () -> packing(false));
-    check("delta coding", () -> packing(true));
+    check("one group, in registers", gpu -> groups(table, List.of()));
+    check("groups in shared memory", gpu -> groups(table, List.of("few")));
+    check("groups in an array", gpu -> groups(table, List.of("few", "some")));
+    check("groups in a hash table", gpu -> groups(table, List.of("many")));
+    check("a hash table that grows", gpu -> growth(table));
+    check("a sort", gpu -> sort(filter(table, "word LIKE '%11%' OR some < 20"), Long.MAX_VALUE));
+    check("the first rows of a sort", gpu -> sort(table, 10));
+    check("a filter and a projection", gpu -> projection(filter(table, "some > 200")));
+    check("a join by dense keys", gpu -> groups(join(table, "some"), List.of("few")));
+    check("a join by hashed keys", gpu -> groups(join(table, "many"), List.of("few")));
+    check("bit packing", gpu -> packing(false));
+    check("delta coding", gpu -> packing(true));
   }
 
-  private void check(String name, Check check) throws DeviceException {
+  private void check(String name, Launcher.Task<Boolean> check) throws DeviceException {
     String failure;
     try {
-      failure = check.passes() ? "" : "the results differ from the CPU's";
-      memory.endQuery();
+      failure = launcher.run(check) ? "" : "the results differ from the CPU's" + REPORT;
     } catch (DeviceException e) {
       throw new DeviceException(e.kind(), failed(name, e.getMessage()));
     } catch (NoMemoryException | BudgetException e) {
       throw e;
     } catch (UnsupportedException | RuntimeException e) {
-      failure = "the results make no sense: " + e;
+      failure = "the results make no sense: " + e + REPORT;
     } finally {
       query.budget().releaseAll();
     }
@@ -214,28 +215,29 @@ public final class SelfTest {
     return new Filter(input, parse(input, condition));
   }
 
-  /** Builds the test join, whose build side has eight rows per key on average. */
-  private static Plan join(Plan table) {
+  /** Builds the test join, whose build side has several rows for some keys. */
+  private static Plan join(Plan table, String key) {
     Plan some = filter(table, "id < 2000");
     Plan right =
-        new Project(some, List.of(some.column("some"), some.column("f")), List.of("key", "f"));
-    List<String> kept = List.of("few", "some", "wide");
+        new Project(some, List.of(some.column(key), some.column("f")), List.of("key", "f"));
+    List<String> kept = List.of("few", key, "wide");
     Plan every = filter(table, "medium < 6000");
     Plan left = new Project(every, kept.stream().map(name -> parse(every, name)).toList(), kept);
-    return Plan.Join.on(left, right, JoinKind.LEFT, List.of("some"), List.of("key"));
+    return Plan.Join.on(left, right, JoinKind.LEFT, List.of(key), List.of("key"));
   }
 
   // ---- checks
 
   private Pipeline pipeline(Plan plan) throws UnsupportedException {
-    return Pipeline.of(plan, this::onCpu, query.budget());
+    return new Pipeline(plan, this::onCpu, query.budget());
   }
 
   private Result onCpu(Plan plan) {
     return CpuEngine.execute(plan, query);
   }
 
-  private boolean groups(Plan input, String key) throws DeviceException, UnsupportedException {
+  private boolean groups(Plan input, List<String> names)
+      throws DeviceException, UnsupportedException {
     List<AggregateCall> calls =
         List.of(
             AggregateCall.count(),
@@ -243,22 +245,35 @@ public final class SelfTest {
             AggregateCall.of(AggregateCall.Kind.SUM, input.column("wide")),
             AggregateCall.of(AggregateCall.Kind.MIN, input.column("wide")),
             AggregateCall.of(AggregateCall.Kind.MAX, input.column("f")));
-    Aggregate plan = new Aggregate(input, List.of(input.column(key)), calls, unnamed(6));
-    Plan groups =
-        new Scan("groups", new Aggregation(plan, pipeline(input)).run(device, memory, query));
-    List<SortKey> byKey = List.of(SortKey.ascending(plan.column(0)));
-    return areEqual(onCpu(new Sort(groups, byKey)), onCpu(new Sort(plan, byKey)));
+    List<Expression> keys = names.stream().map(name -> parse(input, name)).toList();
+    Aggregate plan = new Aggregate(input, keys, calls, unnamed(keys.size() + calls.size()));
+    Plan groups = new Scan("groups", new Aggregation(plan, pipeline(input)).run(launcher));
+    List<SortKey> order = plan.columns().stream().map(SortKey::ascending).toList();
+    return areEqual(onCpu(new Sort(groups, order)), onCpu(new Sort(plan, order)));
   }
 
-  private boolean sort(Plan input) throws DeviceException, UnsupportedException {
-    Plan narrow = new Project(input, List.of(input.column("few"), input.column("id")), unnamed(2));
-    Sort plan =
-        new Sort(
-            narrow,
-            List.of(SortKey.descending(narrow.column(0)), SortKey.descending(narrow.column(1))));
+  /** Checks that a table keeps its groups when it grows, as it does between launches. */
+  private boolean growth(Plan input) throws DeviceException, UnsupportedException {
+    Pass pass = new Pass("claimKeys", pipeline(input));
+    Code code = pass.loop.body;
+    Code.Register key = pass.program.number(parse(input, "some + 1")).register();
+    code.emit("red.global.add.u64", Code.at(GroupTable.claim(pass.kernel, code, key, 2), 8), 1);
+    GroupTable table = new GroupTable(launcher, 2);
+    table.reserve(Scratch.ROWS, pass.kernel);
+    pass.run(launcher);
+    table.reserve(2 * Scratch.ROWS, pass.kernel);
+    Records groups = table.gather();
+    long[] words = groups.download(launcher, 0, (int) groups.size());
+    long counted = IntStream.range(0, words.length / 2).mapToLong(i -> words[2 * i + 1]).sum();
+    return counted == pipeline(input).rows();
+  }
+
+  private boolean sort(Plan input, long count) throws DeviceException, UnsupportedException {
+    Plan narrow = new Project(input, List.of(input.column("d"), input.column("id")), unnamed(2));
+    Sort plan = new Sort(narrow, narrow.columns().stream().map(SortKey::descending).toList());
     SortedRows sorted = new SortedRows(plan, pipeline(narrow));
-    int[] numbers = sorted.run(device, memory, 0, Long.MAX_VALUE, query);
-    return areEqual(onCpu(sorted.fetch(numbers, query)), onCpu(plan));
+    int[] numbers = sorted.run(launcher, 0, count);
+    return areEqual(onCpu(sorted.fetch(numbers, query)), onCpu(new Plan.Limit(plan, 0, count)));
   }
 
   private boolean projection(Plan input) throws DeviceException, UnsupportedException {
@@ -267,14 +282,14 @@ public final class SelfTest {
       columns.add(parse(input, text));
     }
     Plan plan = new Project(input, columns, unnamed(columns.size()));
-    return areEqual(new Projection(plan, pipeline(plan)).run(device, memory, query), onCpu(plan));
+    return areEqual(new Projection(plan, pipeline(plan)).run(launcher), onCpu(plan));
   }
 
   /** Checks that the CPU and the GPU can each unpack the integers that the other has packed. */
-  private boolean packing(boolean isDelta) throws DeviceException {
+  private boolean packing(boolean isDelta) throws DeviceException, UnsupportedException {
     query.budget().reserve(4L * Long.BYTES * rows);
     long[] values = random.longs(rows, 5, 1L << 37).toArray();
-    Packing packing = new Packing(device, memory, isDelta, 7);
+    Packing packing = new Packing(launcher, isDelta, 7);
     Longs ofCpu = Packer.CPU.pack(values.clone(), isDelta, 7);
     return Arrays.equals(Packer.CPU.unpack(packing.pack(values), isDelta, 7), values)
         && Arrays.equals(packing.unpack(ofCpu), values);

@@ -8,6 +8,7 @@ import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.gpu.DeviceException.Kind;
 import io.hydrion.module.table.gpu.GpuStatus.Cause;
 import io.hydrion.module.table.gpu.GpuStatus.State;
+import io.hydrion.module.table.gpu.Launcher.Task;
 import io.hydrion.util.time.Clock;
 import java.util.Map;
 import java.util.Objects;
@@ -22,11 +23,6 @@ import org.slf4j.LoggerFactory;
  * SelfTest}, and is disabled after its first failure. Thread-safe.
  */
 final class SharedDevice implements AutoCloseable {
-  /** A task that runs with exclusive access to the GPU. */
-  interface Task<T> {
-    T run(Device device, DeviceMemory memory) throws DeviceException, UnsupportedException;
-  }
-
   private static final Logger LOG = LoggerFactory.getLogger(SharedDevice.class);
   private static final long WAIT_MILLIS = 10;
 
@@ -142,7 +138,9 @@ final class SharedDevice implements AutoCloseable {
       if (state() != State.READY) {
         throw refusal();
       }
-      return run(Objects.requireNonNull(device), Objects.requireNonNull(memory), task);
+      return run(
+          new Launcher(Objects.requireNonNull(device), Objects.requireNonNull(memory), query),
+          task);
     } catch (DeviceException e) {
       if (e.kind() == Kind.MEMORY) {
         throw new UnsupportedException(Cause.MEMORY, e.getMessage());
@@ -154,20 +152,18 @@ final class SharedDevice implements AutoCloseable {
     }
   }
 
-  private <T> T run(Device device, DeviceMemory memory, Task<T> task)
-      throws DeviceException, UnsupportedException {
+  private <T> T run(Launcher launcher, Task<T> task) throws DeviceException, UnsupportedException {
     try {
-      return task.run(device, memory);
+      return launcher.run(task);
     } catch (DeviceException e) {
       if (e.kind() != Kind.MEMORY) {
         throw e;
       }
       // The GPU is out of memory. Evict all cached columns, and retry once.
-      memory.clear();
-      return task.run(device, memory);
+      launcher.memory().clear();
+      return launcher.run(task);
     } finally {
-      memory.endQuery();
-      columnBytes = memory.columnBytes();
+      columnBytes = launcher.memory().columnBytes();
     }
   }
 

@@ -12,20 +12,25 @@ import java.lang.foreign.Linker;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.SymbolLookup;
 import java.lang.foreign.ValueLayout;
-import java.lang.invoke.MethodHandle;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.HexFormat;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.condition.OS;
 
 /**
- * Provides the CUDA driver for GPU tests. By default this is an emulator that g++ compiles from the
- * kernel sources; {@code -Dhydrion.gpu=true} selects the real driver. GPU tests need the tag {@code
- * gpu}, which runs them in a JVM that has not yet looked for a driver.
+ * Provides the CUDA driver for GPU tests. By default this is the PTX interpreter in {@code
+ * gpu/interpreter}, which g++ compiles; {@code -Dhydrion.gpu=true} selects the real driver. GPU
+ * tests need the tag {@code gpu}, which runs them in a JVM that has not yet looked for a driver.
  */
 final class CudaDriver {
+  /** The system property with a folder into which the interpreter writes each kernel. */
+  static final String KERNEL_FOLDER = "hydrion.gpu.kernels";
+
+  static final long MEMORY_BYTES = 1L << 32;
+
   private static final Path SOURCES = Path.of("gpu");
   private static final String NAME = "libcuda.so.1";
   private static boolean isLoaded;
@@ -33,8 +38,8 @@ final class CudaDriver {
   private CudaDriver() {}
 
   /**
-   * Loads the emulator under the CUDA driver's library name, so that the Java binding links against
-   * it.
+   * Loads the interpreter under the CUDA driver's library name, so that the Java binding links
+   * against it.
    */
   @SuppressWarnings("restricted")
   static synchronized void install() {
@@ -42,21 +47,21 @@ final class CudaDriver {
       return;
     }
     Path folder = Path.of("target/gpu").toAbsolutePath(); // the output of ./hydrion build gpu
-    if (isEmulated()) {
+    if (isInterpreted()) {
       assumeTrue(
           OS.LINUX.isCurrentOs() && System.getProperty("os.arch").equals("amd64"),
-          "the emulator needs Linux for x86-64");
-      Path emulator = build();
-      System.load(emulator.toString());
-      folder = emulator.getParent();
-      setSeed(TestSeed.get());
+          "the interpreter needs Linux for x86-64");
+      Path interpreter = build();
+      System.load(interpreter.toString());
+      folder = interpreter.getParent();
+      set("seed", TestSeed.get());
+      call("interpreterSaveKernels", System.getProperty(KERNEL_FOLDER, ""));
     }
     System.setProperty("org.bytedeco.javacpp.platform.preloadpath", folder.toString());
-    System.setProperty(Driver.FOLDER, folder.toString());
     isLoaded = true;
   }
 
-  static boolean isEmulated() {
+  static boolean isInterpreted() {
     return !Boolean.getBoolean("hydrion.gpu");
   }
 
@@ -70,66 +75,64 @@ final class CudaDriver {
     }
   }
 
-  /** Sets the memory size of the emulated GPU. */
-  static void setMemory(long bytes) {
-    set("emulatorSetMemory", bytes);
+  /** Sets the interpreter's "memory" in bytes, its "processors", or the "seed" of its schedule. */
+  static void set(String name, long value) {
+    call("interpreterSet", name, value);
   }
 
-  static void setProcessors(int processors) {
-    set("emulatorSetProcessors", processors);
+  /** Reads one of the counters in {@code gpu/interpreter/driver.cpp}. */
+  static long count(String name) {
+    return call("interpreterGet", name);
   }
 
-  /** Sets the seed that determines the order in which the GPU emulator runs threads and blocks. */
-  static void setSeed(long seed) {
-    set("emulatorSetSeed", seed);
+  /** Makes a kernel, an opcode or a driver function faulty, and restores all others. */
+  static void setBroken(String name) {
+    call("interpreterBreak", name);
   }
 
-  private static void set(String name, long value) {
-    try {
-      function(name, FunctionDescriptor.ofVoid(ValueLayout.JAVA_LONG)).invokeExact(value);
+  /** Returns the last fault that the interpreter has found. */
+  @SuppressWarnings("restricted")
+  static String finding() {
+    return MemorySegment.ofAddress(call("interpreterFinding")).reinterpret(1 << 10).getString(0);
+  }
+
+  /**
+   * Calls a function of the driver. Each argument is a number, a string or memory, and is passed as
+   * a 64-bit word.
+   */
+  @SuppressWarnings("restricted")
+  static long call(String name, Object... arguments) {
+    try (Arena arena = Arena.ofConfined()) {
+      List<Long> words = new ArrayList<>();
+      for (Object argument : arguments) {
+        words.add(
+            switch (argument) {
+              case String text -> arena.allocateFrom(text).address();
+              case MemorySegment memory -> memory.address();
+              default -> ((Number) argument).longValue();
+            });
+      }
+      ValueLayout[] types = new ValueLayout[words.size()];
+      Arrays.fill(types, ValueLayout.JAVA_LONG);
+      MemorySegment function = SymbolLookup.libraryLookup(NAME, arena).findOrThrow(name);
+      return (long)
+          Linker.nativeLinker()
+              .downcallHandle(function, FunctionDescriptor.of(ValueLayout.JAVA_LONG, types))
+              .invokeWithArguments(words);
     } catch (Throwable e) {
       throw new LinkageError(name, e);
     }
   }
 
-  /**
-   * Makes the named kernel, atomic function or driver function of the GPU emulator faulty, and
-   * restores all others.
-   */
-  static void setBroken(String name) throws Throwable {
-    try (Arena arena = Arena.ofConfined()) {
-      function("emulatorBreak", FunctionDescriptor.ofVoid(ValueLayout.ADDRESS))
-          .invokeExact(arena.allocateFrom(name));
-    }
-  }
-
-  /** Reads one of the GPU emulator's counters by calling the named function. */
-  static long count(String name) throws Throwable {
-    return (long) function(name, FunctionDescriptor.of(ValueLayout.JAVA_LONG)).invokeExact();
-  }
-
-  @SuppressWarnings("restricted")
-  private static MethodHandle function(String name, FunctionDescriptor type) {
-    MemorySegment address = SymbolLookup.libraryLookup(NAME, Arena.global()).findOrThrow(name);
-    return Linker.nativeLinker().downcallHandle(address, type);
-  }
-
-  /**
-   * Compiles the GPU emulator, and creates stand-ins for the files that gpu/build would produce.
-   */
+  /** Compiles the interpreter, and has gpu/build put its file beside it. */
   private static Path build() {
     try {
       Path folder = Files.createTempDirectory("hydrion-gpu");
-      Path to = folder.resolve("emulator.so");
+      Path to = folder.resolve("interpreter.so");
       folder.toFile().deleteOnExit(); // deleteOnExit runs in reverse order, so the folder goes last
       to.toFile().deleteOnExit();
-      // The kernels are compiled into the emulator, which checks only the magic number of the
-      // kernel binary.
-      Files.write(folder.resolve("kernels.fatbin"), HexFormat.of().parseHex("50ed55ba"))
-          .toFile()
-          .deleteOnExit();
       folder.resolve("libcudart.so.13").toFile().deleteOnExit();
-      String failure = run(SOURCES.resolve("stub").toString(), folder.toString());
+      String failure = run(SOURCES.resolve("build").toString(), folder.toString());
       failure +=
           run(
               Program.GXX.path().toString(),
@@ -138,11 +141,10 @@ final class CudaDriver {
               "-fPIC",
               "-shared",
               "-Wl,-soname," + NAME,
-              "-U_FORTIFY_SOURCE", // the fortified longjmp refuses to switch stacks
-              "-Wno-unknown-pragmas",
+              "-fno-strict-aliasing",
               "-o",
               to.toString(),
-              SOURCES.resolve("emulator/emulator.cpp").toString());
+              SOURCES.resolve("interpreter/driver.cpp").toString());
       if (!failure.isEmpty()) {
         throw new AssertionError(failure);
       }

@@ -10,14 +10,12 @@ import io.hydrion.module.table.format.CodecTest;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -42,18 +40,6 @@ class GpuCodecTest {
     if (server != null) {
       client.close();
       server.close();
-    }
-  }
-
-  @Test
-  void withoutKernels_theErrorHasTheCommandThatCompilesThem(@TempDir Path empty) {
-    String folder = System.setProperty(Driver.FOLDER, empty.toString());
-    try (Hydrion other = Hydrion.start(Config.builder().port(0).build())) {
-      assertThatThrownBy(
-              () -> other.client().call("CODEC.ENCODE", "PACK", "12345678", "DEVICE", "GPU"))
-          .hasMessageContaining("./hydrion build gpu");
-    } finally {
-      System.setProperty(Driver.FOLDER, folder);
     }
   }
 

@@ -1,10 +1,13 @@
 package io.hydrion.module.table.gpu;
 
+import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.fail;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.memory.Budget;
+import io.hydrion.memory.BudgetException;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Interpreter;
 import io.hydrion.module.table.RandomPlans;
@@ -17,7 +20,6 @@ import io.hydrion.module.table.TableTest;
 import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.cpu.Result;
-import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
@@ -50,9 +52,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
+import java.util.Set;
 import java.util.function.LongUnaryOperator;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -78,6 +82,17 @@ class GpuEngineTest {
   static void stop() {
     if (engine != null) {
       engine.close();
+    }
+  }
+
+  /** A fault that the interpreter finds must not pass for a query that the GPU refuses. */
+  @AfterEach
+  void checkDevice() {
+    if (CudaDriver.isInterpreted()) {
+      CudaDriver.set("memory", CudaDriver.MEMORY_BYTES);
+      assertThat(engine.status().state())
+          .as("%s; %s", engine.status().reason(), CudaDriver.finding())
+          .isNotEqualTo(GpuStatus.State.FAILED);
     }
   }
 
@@ -136,7 +151,7 @@ class GpuEngineTest {
    * group for NULL.
    */
   @ParameterizedTest
-  @ValueSource(ints = {1, 30, 31, 32, 453, 454, 455, 4094, 4095, 4096})
+  @ValueSource(ints = {1, 4, 5, 84, 85, 453, 454, 455, 4094, 4095, 4096})
   void groups(int groups) {
     assertSame(groups(new Scan("t", numbers(9000, i -> i % groups - 3)), "k"));
   }
@@ -151,13 +166,180 @@ class GpuEngineTest {
     assertSame(groups(new Scan("t", numbers(9000, i -> i % 3000 * 1_000_003)), "k", "id"));
   }
 
-  /** Uses more groups than the hash table's initial capacity. */
+  /** With little memory, there are many launches, between which the hash table grows. */
   @Test
   void groups_thatOutgrowTheirTable() {
-    Plan scan = new Scan("t", numbers(280_000, i -> i * 1_000_003));
-    assertSame(
-        new Aggregate(
-            scan, List.of(scan.column("k")), List.of(AggregateCall.count()), List.of("k", "n")));
+    assumeTrue(CudaDriver.isInterpreted(), "the interpreter can have less memory");
+    Plan plan = sql("SELECT k, COUNT(*) FROM t GROUP BY k", numbers(70_000, i -> i * 1_000_003));
+    assertSame(pinned(1)); // lets the GPU's self-test run first
+    CudaDriver.set("memory", 16 << 20);
+    long launches = CudaDriver.count("launches");
+    assertSame(plan);
+    assertThat(CudaDriver.count("launches") - launches).isGreaterThan(5);
+  }
+
+  static Plan sql(String text, Table table) {
+    return Sql.plan(text, List.of(new Scan("t", table)), List.of(), 0, new Budget());
+  }
+
+  /** Returns a table with each pair of some numbers at the limits of their types. */
+  private static Table extremes() {
+    Schema schema =
+        Schema.builder()
+            .column("id", Type.I64)
+            .nullable("d", Type.F64)
+            .nullable("e", Type.F64)
+            .nullable("any", Type.I64)
+            .nullable("n", Type.I64)
+            .build();
+    double infinity = Double.POSITIVE_INFINITY;
+    Double[] doubles = {2.5, 0.0, 1.0, -1e300, null, Double.NaN, infinity, -infinity, 5e-324};
+    Long[] longs = {Long.MIN_VALUE, Long.MAX_VALUE, 0L, null, -7L, 7L, 20L, -20L, 1L << 40};
+    Rows rows = new Rows(schema);
+    for (int i = 0; i < 81; i++) {
+      rows.add((long) i, doubles[i % 9], doubles[i / 9], longs[i % 9], longs[2 + i % 7]);
+    }
+    return Table.empty(schema).with(rows);
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "SELECT id FROM t ORDER BY d, id",
+        "SELECT id FROM t ORDER BY d DESC NULLS LAST, e NULLS FIRST",
+        "SELECT id FROM t ORDER BY \"any\" DESC, e * 2, id LIMIT 20 OFFSET 3",
+        "SELECT d, COUNT(*), MIN(e), MAX(\"any\") FROM t GROUP BY d ORDER BY d",
+        "SELECT COUNT(*), SUM(u.id) FROM t JOIN t u ON t.d = u.e",
+        "SELECT id FROM t WHERE id % 7 = 0",
+        "SELECT n % 7, n % -7, n % (2 * id - 81), \"any\" % 3, -n, ABS(n), -d, ABS(d) FROM t",
+        "SELECT n % 3, COUNT(*) FROM t GROUP BY 1 ORDER BY 1",
+        "SELECT d < e, d = e, d > 1, d >= 1, d <> 1, d < 1, d <= 1, d = 1 FROM t"
+      })
+  void numbers_atTheLimitsOfTheirTypes(String text) {
+    assertSameOrder(sql(text, extremes()));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"id % n", "id / (d * 2)"})
+  void divisionByZero_isLeftToTheCpu(String quotient) {
+    String text = "SELECT COUNT(" + quotient + ") FROM t";
+    assertThatThrownBy(() -> engine.execute(sql(text, extremes()), Query.unlimited(), Choice.GPU))
+        .hasMessage("DEVICE GPU: a division by zero");
+    assertSame(sql(text + " WHERE n <> 0 AND d <> 0", extremes()));
+  }
+
+  /** Each row group has another encoding, and only some have NULLs. */
+  @Test
+  void columns_withSeveralEncodings() {
+    long[] ranges = {1, 9, 200, 60_000, 1 << 19, 1 << 30, 1L << 35, 1L << 45};
+    Random random = new Random(TestSeed.get());
+    Table.Successor table = Table.empty(NUMBERS).next();
+    for (long range : ranges) {
+      Table part = numbers(3000, i -> range == 1 ? i / 300 : random.nextLong(range) - range / 3);
+      Table plain = numbers(5, i -> i << 30);
+      for (RowGroup group : PlanTest.encoded(range == 9 ? plain : part).snapshot().groups()) {
+        table.insert(group.size(), group.segments());
+      }
+    }
+    assertSameOrder(sql("SELECT k, x, d FROM t WHERE x > 0", table.finish()));
+  }
+
+  // ---- bounds on kernels, launches and memory
+
+  @Test
+  void kernels_haveNothingOfAQuerysText_andAreSharedBetweenItsConstants()
+      throws UnsupportedException {
+    List<String> texts = new ArrayList<>();
+    for (String word : List.of("plain", "x; trap; //\n}")) {
+      Schema schema = Schema.builder().column(word, Type.TEXT).column("n", Type.I64).build();
+      Rows rows = new Rows(schema);
+      rows.add(Bytes.utf8(word), 1L);
+      Plan scan = new Scan(word, Table.empty(schema).with(rows));
+      Expression condition =
+          Expressions.and(
+              Expressions.equal(scan.column(0), Expressions.literal(word)),
+              Expressions.equal(scan.column(1), Expressions.literal(word.length())));
+      Pipeline pipeline =
+          new Pipeline(new Filter(scan, condition), plan -> fail("there is no join"), new Budget());
+      texts.add(new Pass("test", pipeline).kernel.text());
+    }
+    assertThat(texts.getLast()).isEqualTo(texts.getFirst()).doesNotContain("trap");
+    assertThatThrownBy(() -> new Kernel("test").start.emit("mov.b64", "trap"))
+        .isInstanceOf(IllegalArgumentException.class);
+  }
+
+  @Test
+  void kernels_areCompiledOnce_andOnlySoManyAreKept() throws DeviceException {
+    assumeTrue(CudaDriver.isInterpreted(), "the interpreter counts");
+    long modules = CudaDriver.count("modules");
+    long compilations = CudaDriver.count("compilations");
+    try (Device device = Driver.open()) {
+      for (int i = 0; i < 2 * (Device.KERNELS_MAX + 5); i++) {
+        Kernel kernel = new Kernel("test");
+        kernel.start.b64("add.s64", kernel.constant(i), i / 2);
+        device.launch(kernel, 1);
+      }
+      assertThat(CudaDriver.count("compilations") - compilations).isEqualTo(Device.KERNELS_MAX + 5);
+      assertThat(CudaDriver.count("modules") - modules).isEqualTo(Device.KERNELS_MAX);
+    }
+    assertThat(CudaDriver.count("modules")).isEqualTo(modules);
+  }
+
+  @Test
+  void kernels_thatWouldBeTooLong_areRefused() {
+    String list = LongStream.range(0, 600).mapToObj(i -> "" + 3 * i).collect(joining(", "));
+    Plan plan = count(new Scan("t", numbers(10, i -> i)), "x IN (" + list + ")");
+    assertThat(engine.explain(plan, Query.unlimited(), Choice.GPU))
+        .isEqualTo("CPU: more than 4000 instructions or 512 constants");
+  }
+
+  /** Few rows have matches, but each row could have 1,000. So a launch has at most 33,554 rows. */
+  @Test
+  void query_isCancelledBetweenLaunches() {
+    assumeTrue(CudaDriver.isInterpreted(), "the interpreter counts");
+    Plan plan =
+        groups(join(new Scan("t", numbers(100_000, i -> i)), JoinKind.INNER, "k", 1100, i -> 1));
+    assertSame(pinned(1)); // lets the GPU's self-test run first
+    long start = CudaDriver.count("launches");
+    assertSame(plan);
+    long before = CudaDriver.count("launches");
+    assertThat(before - start).isEqualTo(4);
+    Query query = Query.unlimited();
+    query
+        .budget()
+        .setSupervisor(
+            () -> {
+              if (CudaDriver.count("launches") > before) {
+                query.budget().cancel();
+              }
+            });
+    assertThatThrownBy(() -> engine.execute(plan, query, Choice.GPU))
+        .isInstanceOf(BudgetException.class);
+    assertThat(CudaDriver.count("launches") - before).isOne();
+    assertThat(CudaDriver.count("usedBytes")).isEqualTo(engine.status().columnBytes());
+  }
+
+  @Test
+  void tableLargerThanTheDevice_isScannedInParts() {
+    assumeTrue(CudaDriver.isInterpreted(), "the interpreter can have less memory");
+    Table.Successor parts = Table.empty(NUMBERS).next();
+    parts.pin(true);
+    for (int i = 0; i < 32; i++) {
+      RowGroup group =
+          PlanTest.encoded(numbers(10_000 + i, k -> k % 9 << 40)).snapshot().groups().getFirst();
+      parts.insert(group.size(), group.segments());
+    }
+    Table table = parts.finish();
+    assertSame(pinned(1)); // lets the GPU's self-test run first
+    CudaDriver.set("memory", table.memoryBytes() / 2);
+    for (String text :
+        List.of(
+            "SELECT SUM(k), SUM(x), SUM(d), SUM(id) FROM t",
+            "SELECT k, SUM(x), SUM(d), SUM(id) FROM t GROUP BY k ORDER BY k",
+            "SELECT * FROM t WHERE x % 100 = 0",
+            "SELECT * FROM t ORDER BY x, d, k, id LIMIT 10")) {
+      assertSameOrder(sql(text, table));
+    }
   }
 
   @ParameterizedTest
@@ -245,12 +427,12 @@ class GpuEngineTest {
     assertSameOrder(some);
     assertSameOrder(new Limit(some, 5, 100));
     // For the last two expressions, the GPU runs only the filter.
-    for (String text : List.of("x * 2 + k", "d / k", "CAST(k AS TEXT)", "SQRT(d)")) {
+    for (String text : List.of("x * 2 + k", "d / (k + 1)", "CAST(k AS TEXT)", "SQRT(d)")) {
       Expression value = ExpressionParser.parse(text, some::column);
       Plan plan = new Project(some, List.of(value, some.column("id")), List.of("v", "id"));
       assertSameOrder(plan);
       assertThat(engine.explain(plan, Query.unlimited(), Choice.GPU))
-          .endsWith(text.contains("(") ? "): filter of t" : "): rows of t");
+          .endsWith(text.matches("[A-Z].*") ? "): filter of t" : "): rows of t");
     }
   }
 
@@ -263,6 +445,23 @@ class GpuEngineTest {
         List.of(scan, filter(scan, "id < 0"), new Limit(filter(scan, "x > 0"), 0, 1))) {
       assertThat(engine.explain(plan, Query.unlimited(), Choice.AUTO)).startsWith("CPU: ");
     }
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "SELECT SUM(x) FROM t WHERE k = 777",
+        "SELECT id, COUNT(*) FROM t WHERE k IN (777, 999999) GROUP BY id",
+        "SELECT x FROM t WHERE k = 777 ORDER BY x LIMIT 3",
+        "SELECT x FROM t WHERE k = 777"
+      })
+  void auto_leavesALookupByAnIndexToTheCpu(String text) {
+    Table.Successor indexed = ((Scan) pinnedScan(numbers(5000, i -> i))).table().next();
+    indexed.define(NUMBERS, Set.of(NUMBERS.columns().getFirst().id()));
+    Plan plan = sql(text, indexed.finish());
+    assertThat(engine.explain(plan, Query.unlimited(), Choice.AUTO))
+        .isEqualTo("CPU: it reads only 1 of the rows of t");
+    assertSame(plan);
   }
 
   @Test
@@ -290,51 +489,35 @@ class GpuEngineTest {
   }
 
   @Test
-  void columns_areUploadedInBatches_andFreedWhenLittleOfOneIsLeft() throws Throwable {
-    assumeTrue(CudaDriver.isEmulated(), "the emulator counts");
-    long copies = CudaDriver.count("emulatorCopies");
-    long used = CudaDriver.count("emulatorUsedBytes");
+  void columns_areUploadedInBatches_andFreedWhenLittleOfOneIsLeft() throws DeviceException {
+    assumeTrue(CudaDriver.isInterpreted(), "the interpreter counts");
+    long copies = CudaDriver.count("uploads");
+    long used = CudaDriver.count("usedBytes");
     List<Object> arrays =
         LongStream.range(0, 1000)
             .<Object>mapToObj(i -> LongStream.range(i, i + 1001).toArray())
             .toList();
-    CudaDriver.setMemory(used + (9 << 20)); // three quarters of the arrays fit in the GPU cache
+    CudaDriver.set(
+        "memory", used + (10 << 20)); // three quarters of the arrays fit in the GPU cache
     try (Device device = Driver.open()) {
       DeviceMemory memory = new DeviceMemory(device);
+      memory.beginQuery();
       IdentityHashMap<Object, Long> addresses = memory.load(arrays, false, () -> {});
-      assertThat(CudaDriver.count("emulatorCopies") - copies).isEqualTo(2);
+      assertThat(CudaDriver.count("uploads") - copies).isEqualTo(2);
       for (Object array : arrays) {
         long[] copy = new long[1001];
         device.download(Objects.requireNonNull(addresses.get(array)), copy);
         assertThat(copy).isEqualTo(array);
       }
       memory.endQuery();
-      assertThat(CudaDriver.count("emulatorUsedBytes") - used)
+      assertThat(CudaDriver.count("usedBytes") - used)
           .isEqualTo(memory.columnBytes())
           .isLessThanOrEqualTo(Device.BATCH_BYTES);
       memory.clear();
-      assertThat(CudaDriver.count("emulatorUsedBytes")).isEqualTo(used);
+      assertThat(CudaDriver.count("usedBytes")).isEqualTo(used);
     } finally {
-      CudaDriver.setMemory(1L << 32);
+      CudaDriver.set("memory", CudaDriver.MEMORY_BYTES);
     }
-  }
-
-  /** Rows with equal sort keys are returned in the order in which their CUDA warps ran. */
-  @Test
-  void emulator_shufflesBlocksAndWarps_byItsSeed() {
-    assumeTrue(CudaDriver.isEmulated(), "the emulator has a seed");
-    Plan scan = new Scan("t", numbers(8 * Scratch.ROWS, i -> 0));
-    Plan first = new Limit(new Sort(scan, List.of(SortKey.ascending(scan.column("k")))), 0, 1);
-    assertSame(pinned(1)); // lets the GPU's self-test run first
-    List<Long> ids = new ArrayList<>();
-    for (int i = 0; i < 12; i++) {
-      CudaDriver.setSeed(1000 + i % 6);
-      Result row = engine.execute(first, Query.unlimited(), Choice.GPU);
-      ids.add(row.pages().getFirst().columns().get(3).longs()[0]);
-    }
-    assertThat(ids.subList(6, 12)).isEqualTo(ids.subList(0, 6));
-    assertThat(ids.stream().map(id -> id / Scratch.ROWS).distinct()).hasSizeGreaterThan(1);
-    assertThat(ids.stream().map(id -> id % Device.BLOCK / 32).distinct()).hasSizeGreaterThan(1);
   }
 
   @Test
@@ -507,7 +690,10 @@ class GpuEngineTest {
   }
 
   private static Plan pinnedScan(int rows) {
-    Table table = numbers(rows, i -> i % 3);
+    return pinnedScan(numbers(rows, i -> i % 3));
+  }
+
+  private static Plan pinnedScan(Table table) {
     Table.Successor version = Table.empty(NUMBERS).next();
     version.pin(true);
     for (RowGroup group : table.snapshot().groups()) {
@@ -525,20 +711,20 @@ class GpuEngineTest {
   }
 
   @Test
-  void deviceWithoutMemory_isUsedAgainWhenThereIsSome() throws Throwable {
-    assumeTrue(CudaDriver.isEmulated(), "the emulator can have less memory");
+  void deviceWithoutMemory_isUsedAgainWhenThereIsSome() {
+    assumeTrue(CudaDriver.isInterpreted(), "the interpreter can have less memory");
     Plan plan = pinned(50_000);
     assertSame(pinned(1)); // lets the GPU's self-test run first
-    CudaDriver.setMemory(100_000);
+    CudaDriver.set("memory", 100_000);
     assertThatThrownBy(() -> engine.execute(plan, Query.unlimited(), Choice.GPU))
         .hasMessage("DEVICE GPU: cuMemAlloc failed: the device is out of memory");
     assertThat(engine.execute(plan, Query.unlimited(), Choice.AUTO).rows()).isEqualTo(4);
     assertThat(engine.explain(plan, Query.unlimited(), Choice.AUTO))
         .contains("ran out of device memory");
-    CudaDriver.setMemory(1L << 32);
+    CudaDriver.set("memory", CudaDriver.MEMORY_BYTES);
     assertSame(plan);
     assertThat(engine.explain(plan, Query.unlimited(), Choice.AUTO))
-        .isEqualTo("GPU (emulator): groups of p");
+        .isEqualTo("GPU (interpreter): groups of p");
   }
 
   // ---- random query plans

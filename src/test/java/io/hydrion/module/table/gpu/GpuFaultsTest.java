@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.cli.Main;
 import io.hydrion.module.table.cpu.Query;
-import io.hydrion.module.table.encoding.Layout;
 import io.hydrion.module.table.gpu.GpuEngine.Choice;
 import io.hydrion.module.table.gpu.GpuStatus.Cause;
 import io.hydrion.module.table.gpu.GpuStatus.State;
@@ -25,11 +24,13 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -44,29 +45,43 @@ class GpuFaultsTest {
 
   @BeforeAll
   static void install() {
-    assumeTrue(CudaDriver.isEmulated(), "only the emulator can be broken");
+    assumeTrue(CudaDriver.isInterpreted(), "only the interpreter can be broken");
     CudaDriver.install();
   }
 
   @AfterEach
-  void repair() throws Throwable {
+  void repair() {
     CudaDriver.setBroken("");
-    CudaDriver.setMemory(1L << 32);
-    CudaDriver.setProcessors(2);
+    CudaDriver.set("memory", CudaDriver.MEMORY_BYTES);
+    CudaDriver.set("processors", 2);
     deviceLog.close();
     fallbackLog.close();
   }
 
-  /** Returns the names of all CUDA kernels and of the atomic functions that they use. */
+  /** Returns the names of all kernels, and the opcodes through which threads work together. */
   static List<String> parts() throws IOException {
-    List<String> names = new ArrayList<>();
-    Pattern name = Pattern.compile("(?<=KERNEL\\()\\w+|\\batomic\\w+(?=\\()");
-    for (String file : List.of("hash.h", "pack.h", "query.h", "sort.h")) {
-      name.matcher(Files.readString(Path.of("gpu", file)))
-          .results()
-          .forEach(found -> names.add(found.group()));
+    List<String> names =
+        new ArrayList<>(
+            List.of(
+                "atom.global.add.u64",
+                "atom.global.cas.b64",
+                "red.global.add.f64",
+                "red.global.max.u64",
+                "red.shared.add.u32",
+                "red.shared.add.f64",
+                "match.any.sync.b32"));
+    Pattern creation = Pattern.compile("new (Kernel|Pass|KeyPass|TileLoop|RadixSort)\\([^,)]*");
+    try (Stream<Path> files = Files.list(Path.of("src/main/java/io/hydrion/module/table/gpu"))) {
+      for (Path file : files.sorted().toList()) {
+        creation
+            .matcher(Files.readString(file))
+            .results()
+            .flatMap(found -> Pattern.compile("\"(\\w+)\"").matcher(found.group()).results())
+            .forEach(name -> names.add(name.group(1)));
+      }
     }
-    return names.stream().distinct().toList();
+    assertThat(names).contains("groupRows", "sumParts", "unpackValues");
+    return names;
   }
 
   private int check() {
@@ -75,27 +90,36 @@ class GpuFaultsTest {
   }
 
   @Test
-  void check_passesASoundDevice_withAllOperationsAndEncodings() throws Throwable {
-    long used = CudaDriver.count("emulatorUsedBytes");
-    CudaDriver.count("emulatorOperations");
-    CudaDriver.count("emulatorEncodings");
-    CudaDriver.setProcessors(132);
+  void check_passesASoundDevice() {
+    long used = CudaDriver.count("usedBytes");
+    CudaDriver.set("processors", 132);
     assertThat(check()).as("%s", printed).isZero();
     assertThat(printed.toString(StandardCharsets.UTF_8))
-        .contains("emulator, 132 processors", "ok: a sort", "has passed");
-    assertThat(CudaDriver.count("emulatorUsedBytes")).isEqualTo(used);
-    assertThat(CudaDriver.count("emulatorOperations"))
-        .inBinary()
-        .isEqualTo((1L << Program.Operation.values().length) - 1);
-    assertThat(CudaDriver.count("emulatorEncodings"))
-        .inBinary()
-        .isEqualTo((1L << Layout.Encoding.values().length) - 1);
+        .contains("interpreter, 132 processors", "ok: a sort", "has passed");
+    assertThat(CudaDriver.count("usedBytes")).isEqualTo(used);
+  }
+
+  /** The first line of a failure names the error, what was being done, and the remedy. */
+  @ParameterizedTest
+  @CsvSource({
+    "cuInit, cuInit failed: CUDA_ERROR_SYSTEM_DRIVER_MISMATCH (803), Reboot after an update",
+    "cuModuleLoadDataEx, compiling the kernel groupRows (line 1: syntax error), Please report",
+    "ld.param.u64, 'at one group, in registers: the kernel groupRows failed', Please report",
+    "ld.param.u64, CUDA_ERROR_ILLEGAL_ADDRESS (700), Please report"
+  })
+  void check_explainsAFailure(String part, String cause, String remedy) {
+    CudaDriver.setBroken(part);
+    assertThat(check()).isOne();
+    assertThat(printed.toString(StandardCharsets.UTF_8))
+        .contains(cause, remedy)
+        .doesNotContain("cuMemFree");
   }
 
   @ParameterizedTest
   @MethodSource("parts")
-  void check_findsEachBrokenPart(String part) throws Throwable {
+  void check_findsEachBrokenPart(String part) {
     CudaDriver.setBroken(part);
+    CudaDriver.set("processors", 1);
     assertThat(check()).isOne();
     assertThat(printed.toString(StandardCharsets.UTF_8)).contains("the self-test has failed at");
   }
@@ -123,8 +147,8 @@ class GpuFaultsTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"queryShared", "atomicAdd", "cuMemcpyDtoH", "cuCtxSynchronize"})
-  void deviceThatFailsTheSelfTest_isNeverUsed(String part) throws Throwable {
+  @ValueSource(strings = {"groupRows", "red.shared.add.u64", "cuMemcpyDtoH", "cuCtxSynchronize"})
+  void deviceThatFailsTheSelfTest_isNeverUsed(String part) {
     CudaDriver.setBroken(part);
     try (HttpServerFixture http = server()) {
       assertThat(info(http)).contains("# GPU", "gpu_state:untested");
@@ -134,7 +158,8 @@ class GpuFaultsTest {
       assertThatThrownBy(() -> run(http, SUM + " DEVICE GPU"))
           .hasMessageContaining("no GPU: the self-test has failed at");
       assertThat(info(http))
-          .contains("gpu_state:failed", "gpu_name:emulator", "gpu_reason:the self-test has failed")
+          .contains(
+              "gpu_state:failed", "gpu_name:interpreter", "gpu_reason:the self-test has failed")
           .contains("gpu_queries:0", "gpu_fallbacks_failure:2");
       assertThat(http.get("/metrics"))
           .contains("gpu_failed 1", "gpu_ready 0", "gpu_fallbacks_total{cause=\"failure\"} 2");
@@ -144,43 +169,43 @@ class GpuFaultsTest {
   }
 
   @Test
-  void laterFaults_areCountedAndLogged() throws Throwable {
+  void laterFaults_areCountedAndLogged() {
     try (HttpServerFixture http = server()) {
       assertSumIsRight(http, "");
       assertThat(info(http)).contains("gpu_state:ready", "gpu_queries:1");
-      run(http, "TABLE.QUERY 1 t GROUPBY 0 REDUCE COUNT_DISTINCT a");
-      CudaDriver.setMemory(0);
+      run(http, "TABLE.QUERY 1 t GROUPBY 0 REDUCE COUNT_DISTINCT a AS n REDUCE SUM a");
+      CudaDriver.set("memory", 0);
       assertSumIsRight(http, "");
-      CudaDriver.setMemory(1L << 32);
+      CudaDriver.set("memory", CudaDriver.MEMORY_BYTES);
       assertSumIsRight(http, " DEVICE GPU");
       CudaDriver.setBroken("cuCtxSynchronize");
       assertSumIsRight(http, "");
       assertThat(info(http))
-          .contains("gpu_state:failed", "gpu_reason:cuCtxSynchronize failed: error 700")
+          .contains("gpu_state:failed", "gpu_reason:the kernel groupRows failed: CUDA_ERROR_ILL")
           .contains("gpu_queries:2", "gpu_column_bytes:0", "gpu_fallbacks_unsupported:1")
           .contains("gpu_fallbacks_memory:1", "gpu_fallbacks_failure:1");
       assertThat(deviceLog.lines())
           .satisfiesExactly(
               line -> assertThat(line).contains("has passed"),
-              line -> assertThat(line).contains("turned off", "error 700"));
+              line -> assertThat(line).contains("turned off", "(700)"));
       assertThat(fallbackLog.lines())
           .satisfiesExactly(
               line -> assertThat(line).endsWith("COUNT of different values"),
               line -> assertThat(line).endsWith("out of memory"),
-              line -> assertThat(line).endsWith("error 700"));
+              line -> assertThat(line).contains("(700)"));
     }
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void selfTestWithoutMemory_isRepeatedAfterAMinute(boolean lacksHeap) throws Throwable {
+  void selfTestWithoutMemory_isRepeatedAfterAMinute(boolean lacksHeap) {
     ManualClock clock = new ManualClock();
     Plan plan = GpuEngineTest.pinned(100);
     try (GpuEngine engine = new GpuEngine(clock)) {
-      CudaDriver.setMemory(lacksHeap ? 1L << 32 : 100_000);
+      CudaDriver.set("memory", lacksHeap ? CudaDriver.MEMORY_BYTES : 100_000);
       Query query = new Query(Runnable::run, 1, lacksHeap ? 1 << 20 : 1 << 30, 1, clock);
       assertThat(engine.execute(plan, query, Choice.AUTO).rows()).isEqualTo(4);
-      CudaDriver.setMemory(1L << 32);
+      CudaDriver.set("memory", CudaDriver.MEMORY_BYTES);
       assertThat(engine.execute(plan, Query.unlimited(), Choice.AUTO).rows()).isEqualTo(4);
       assertThat(engine.status().state()).isEqualTo(State.UNTESTED);
       assertThat(engine.status().reason()).contains("memory");

@@ -4,6 +4,7 @@ import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.util.Bytes;
 import io.trino.tpch.TpchColumn;
 import io.trino.tpch.TpchEntity;
@@ -32,6 +33,13 @@ public final class Tpch {
     for (TpchTable<?> table : TpchTable.getTables()) {
       duck.add(table.getTableName().toLowerCase(Locale.ROOT), read(table, scale));
     }
+  }
+
+  /** Returns a scan of each TPC-H table at the given scale factor. */
+  public static List<Scan> scans(double scale) {
+    return TpchTable.getTables().stream()
+        .map(table -> new Scan(table.getTableName().toLowerCase(Locale.ROOT), read(table, scale)))
+        .toList();
   }
 
   private static <E extends TpchEntity> Table read(TpchTable<E> source, double scale) {

@@ -1,4 +1,0 @@
-// All kernels, as one module.
-#include "pack.h"
-#include "query.h"
-#include "sort.h"
