@@ -1,4 +1,5 @@
 package io.hydrion.module.table.service;
+import io.hydrion.module.table.sql.ExpressionParser;
 
 import io.hydrion.execution.Request;
 import io.hydrion.module.table.Table;
@@ -71,7 +72,10 @@ final class SqlScope {
         call -> sources.computeIfAbsent(call.function(), any -> live.open(request, call)));
   }
 
-  /** Whether the statement reads a table or view, directly or not. */
+  /** Returns the parser for the expressions of the command's stages. */
+ExpressionParser expressions() { return ExpressionParser.of(query.now(), query.budget()); }
+
+/** Whether the statement reads a table or view, directly or not. */
   boolean reads(String name) {
     return dependencies.views.containsKey(name) || dependencies.tables.contains(name);
   }
@@ -112,7 +116,7 @@ final class SqlScope {
       View view = dependencies.views.get(name);
       if (view != null) {
         scans.add(new Scan(name, Table.empty(view.schema())));
-        replacements.put(scans.getLast().table(), planView(view, tables));
+        replacements.put(scans.getLast().table(), planView(view, tables, parameters));
       }
     }
     Map<Table, Scan> altered = owner == null ? Map.of() : showAsSaved(scans, owner);
@@ -177,10 +181,10 @@ final class SqlScope {
   }
 
   /** Returns the definition of a new view. */
-  View define(int database, String name, String select, List<Scan> tables) {
+  View define(int database, String name, String select, List<Scan> tables, Parameters session) {
     String text = withDeclaredColumns(select);
     Map<String, List<Field>> columns = new LinkedHashMap<>();
-    columns.put(name, planDefinition(text, tables, null).fields());
+    columns.put(name, planDefinition(text, tables, null, session).fields());
     for (String relation : Dependencies.names(text)) {
       View view = dependencies.views.get(relation);
       if (view != null) {
@@ -195,8 +199,9 @@ final class SqlScope {
    * Plans a view's query, which sees only the tables that it names exactly, whatever other keys the
    * command has.
    */
-  private Plan planDefinition(String text, List<Scan> tables, @Nullable View owner) {
-    return plan(text, named(text, tables), tables, Parameters.of(List.of()), owner);
+  private Plan planDefinition(
+      String text, List<Scan> tables, @Nullable View owner, Parameters outer) {
+    return plan(text, named(text, tables), tables, outer.forView(owner == null), owner);
   }
 
   private static List<Scan> named(String text, List<Scan> tables) {
@@ -204,7 +209,7 @@ final class SqlScope {
     return tables.stream().filter(table -> names.contains(table.name())).toList();
   }
 
-  private Plan planView(View view, List<Scan> tables) {
+  private Plan planView(View view, List<Scan> tables, Parameters parameters) {
     Plan plan = viewPlans.get(view.name());
     if (plan != null) {
       return plan;
@@ -212,7 +217,7 @@ final class SqlScope {
       throw readsItself(view.name());
     }
     try {
-      Plan rows = planDefinition(view.query(), tables, view);
+      Plan rows = planDefinition(view.query(), tables, view, parameters);
       plan = select(rows, "the query", view.columnsOf(view.name()), column -> true);
     } catch (TableException e) {
       throw e.withMessage("in view '%s': %s", view.name(), String.valueOf(e.getMessage()));

@@ -1,4 +1,5 @@
 package io.hydrion.module.table.typed;
+import java.util.HexFormat;
 
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Utf8;
@@ -23,11 +24,11 @@ public final class ColumnType<V> {
   public static final ColumnType<String> TEXT = of(Type.TEXT, text -> text, Integer::toString);
   public static final ColumnType<LocalDate> DATE =
       of(Type.DATE, LocalDate::parse, LocalDate::ofEpochDay);
-  public static final ColumnType<Instant> TIMESTAMP =
+  public static final ColumnType<Instant> TIMESTAMPTZ =
       new ColumnType<>(
-          Type.TIMESTAMP,
+          Type.TIMESTAMPTZ,
           time -> Bytes.utf8(time.truncatedTo(ChronoUnit.MICROS).toString()),
-          bytes -> Instant.parse(text(bytes).replace(' ', 'T') + "Z"),
+          bytes -> Instant.parse(text(bytes).replace(' ', 'T') + ":00"),
           Instant::ofEpochSecond);
   public static final ColumnType<byte[]> BYTES =
       new ColumnType<>(Type.BYTES, bytes -> bytes, bytes -> bytes, n -> new byte[] {(byte) n});
@@ -72,13 +73,15 @@ public final class ColumnType<V> {
   /** Formats a value as a literal for use in a query expression. */
   String literal(V value) {
     byte[] bytes = encoder.apply(value);
-    if (!Utf8.isValid(bytes, 0, bytes.length)) {
-      throw new IllegalArgumentException("bytes in an expression must be UTF-8");
-    }
-    // Write decimals without a CAST, which would round them to the column's scale.
-    return stored.kind() == Type.Kind.DECIMAL
-        ? text(bytes)
-        : "CAST('" + text(bytes).replace("'", "''") + "' AS " + stored + ")";
+    
+    // A CAST would round a decimal to the column's scale. Look-ups without one also share a plan.
+String quoted = "'" + text(bytes).replace("'", "''") + "'";
+return switch (stored.kind()) {
+  case I32, I64, DECIMAL -> text(bytes);
+  case TEXT, DATE -> quoted;
+  case BYTES -> "X'" + HexFormat.of().formatHex(bytes) + "'";
+  default -> "CAST(" + quoted + " AS " + stored + ")";
+};
   }
 
   private static String text(byte[] bytes) {

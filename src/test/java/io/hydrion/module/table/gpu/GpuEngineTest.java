@@ -23,7 +23,7 @@ import io.hydrion.module.table.cpu.Result;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
-import io.hydrion.module.table.expression.ExpressionParser;
+import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.format.TableLog;
 import io.hydrion.module.table.gpu.GpuEngine.Choice;

@@ -2,9 +2,11 @@ package io.hydrion.module.table.sql.text;
 
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.TimeSettings;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.util.Bytes;
 import java.math.BigDecimal;
 import java.util.ArrayList;
@@ -17,8 +19,8 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The parameters of one execution of a statement. A value is read as its declared type, or else as
- * the type that its place in the statement implies. Used by one thread at a time.
+ * The parameters and settings of one execution of a statement. A value is read as its declared
+ * type, or else as the type that its place in the statement implies. Used by one thread at a time.
  */
 public final class Parameters {
   /** The longest number that is parsed exactly. It bounds the time that parsing takes. */
@@ -27,8 +29,12 @@ public final class Parameters {
   private final List<byte @Nullable []> values;
   private final List<Type.@Nullable Kind> declared;
   private final boolean describes;
+  private final TimeSettings settings;
   private final @Nullable Type[] implied;
   private boolean isCountChecked;
+
+/** For a view's query, the settings with which it must read its constants as the default ones do. Otherwise null. */
+private @Nullable TimeSettings viewSettings;
 
   /**
    * Creates the parameters.
@@ -39,7 +45,11 @@ public final class Parameters {
    *     yet"
    */
   public Parameters(
-      List<byte @Nullable []> values, List<Type.@Nullable Kind> declared, boolean describes) {
+      List<byte @Nullable []> values,
+      List<Type.@Nullable Kind> declared,
+      boolean describes,
+      TimeSettings settings) {
+    this.settings = settings;
     this.values = values;
     this.declared = declared;
     this.describes = describes;
@@ -50,7 +60,39 @@ public final class Parameters {
   public static Parameters of(List<String> texts) {
     List<byte @Nullable []> values = new ArrayList<>();
     texts.forEach(text -> values.add(Bytes.utf8(text)));
-    return new Parameters(values, Collections.nCopies(texts.size(), null), false);
+    return new Parameters(
+        values, Collections.nCopies(texts.size(), null), false, TimeSettings.DEFAULT);
+  }
+
+  /** Returns other parameters without declared types, with the same settings as these. */
+  public Parameters with(List<String> texts) {
+    Parameters other = of(texts);
+    Parameters copy = new Parameters(other.values, other.declared, false, settings);
+copy.viewSettings = viewSettings;
+return copy; }
+
+/**
+ * Returns the settings for the query of a view. Its constants must not change their meaning with the reader's settings, so they are always read with the default ones.
+ *
+ * @param isNew whether the view is being created, so that a constant which means something else in this session is refused
+ */
+public Parameters forView(boolean isNew) {
+  Parameters view = with(List.of());
+  view.viewSettings = isNew ? settings : TimeSettings.DEFAULT;
+  return view;
+}
+
+/** Reads the text of a constant as a value of a type. */
+public Literal constant(String text, Type type) {
+  Literal value = SourceText.literal(text, type, viewSettings == null ? settings : viewSettings);
+  if (viewSettings != null && !value.equals(SourceText.literal(text, type, TimeSettings.DEFAULT))) {
+    throw SqlState.FEATURE_NOT_SUPPORTED.error("in a view, write a time with its year first and with its offset: '2026-03-04 10:00+01'");
+  }
+  return value;
+}
+
+  public TimeSettings settings() {
+    return settings;
   }
 
   public boolean isEmpty() {
@@ -94,7 +136,7 @@ public final class Parameters {
     }
     return type.kind() == target.kind() || (type.kind() == Type.Kind.DECIMAL && target.isFloat())
         ? parse(index, target)
-        : (Literal) Expressions.cast(operand(index, target), target);
+        : (Literal) SqlCasts.cast(operand(index, target), target, settings);
   }
 
   /**
@@ -168,6 +210,6 @@ public final class Parameters {
     }
     return declared.get(index) == Type.Kind.BYTES
         ? new Literal(type, value)
-        : SourceText.value(value, type);
+        : type.isTime() ? constant(Bytes.string(value), type) : SourceText.value(value, type, settings);
   }
 }
