@@ -22,7 +22,7 @@ jobs:
         # .ci/run for a push. Else .ci/nightly, in parts that each fit into a job's six hours.
         command: >-
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '["run"]' ||
-          '["nightly load lincheck speed", "nightly random", "nightly frameworks fuzz", "nightly soak kills histories workers",
+          '["nightly load lincheck gpu speed", "nightly random", "nightly frameworks fuzz", "nightly soak kills histories workers",
           "nightly container hosts compose old-cpu", "nightly windows arm jcstress",
           "nightly tcl tcl-long tcl-engines tcl-tls tcl-group"]') }}
     runs-on: ubuntu-24.04

@@ -67,7 +67,6 @@ class Machine {
       u64* own = &registers[i * kernel->registers];
       own[ZERO] = 0;
       own[THREAD] = i;
-      own[THREADS] = count;
       own[BLOCK] = block;
       own[BLOCKS] = blocks;
       own[LOWER_LANES] = (1u << i % WARP) - 1;
@@ -129,7 +128,7 @@ class Machine {
     u32 values[WARP];
     for (u32 i = 0; i < WARP; i++) {
       values[i] = lanes[i].value(in.operands[1]);
-      int mask = in.op == Op::WARP_BARRIER ? 1 : in.op == Op::MATCH ? 2 : 4;
+      int mask = in.op == Op::WARP_BARRIER ? 1 : 2;
       if ((u32)lanes[i].value(in.operands[mask]) != ~0u) {
         throw std::runtime_error("an instruction for only a part of a warp is not supported");
       }
@@ -139,13 +138,10 @@ class Machine {
       u32 result = 0;
       if (in.op == Op::WARP_BARRIER) {
         lanes[i].history.warpBarrierTime = time;
-      } else if (in.op == Op::MATCH) {
+      } else {
         for (u32 other = 0; other < WARP; other++) {
           result |= (u32)(values[other] == values[i]) << other;
         }
-      } else {
-        u64 source = i + lanes[i].value(in.operands[2]);
-        result = values[source < WARP ? source : i];
       }
       lanes[i].registers[in.operands[0].reg] = result;
       resume(lanes[i]);
@@ -212,8 +208,6 @@ class Machine {
     auto c = [&] { return thread.value(in.operands[3]); };
     switch (in.op) {
       case Op::MOVE: return a;
-      case Op::JOIN_HALVES: return (u32)a | b << 32;
-      case Op::SPLIT_HALVES: thread.registers[in.operands[1].reg] = b >> 32; return (u32)b;
       case Op::SELECT: return c() ? a : b;
       case Op::SIGN_EXTEND: return extend(in, a);
       case Op::ADD: return a + b;
@@ -248,6 +242,7 @@ class Machine {
         double y = toDouble(b);
         return (in.outcomes & (x < y ? LESS : x == y ? EQUAL : x > y ? GREATER : UNORDERED)) != 0;
       }
+      case Op::ROUND_DOUBLE: return toBits(__builtin_rint(toDouble(a)));
       case Op::LONG_TO_DOUBLE: return toBits((double)(i64)a);
       case Op::FLOAT_TO_DOUBLE: return toBits(__builtin_bit_cast(float, (u32)a));
       case Op::LOAD_ARGUMENT: return read(arguments + a, in.bits);

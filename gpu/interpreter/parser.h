@@ -16,17 +16,17 @@ using u64 = uint64_t;
 using i64 = int64_t;
 
 enum class Op : u8 {
-  MOVE, JOIN_HALVES, SPLIT_HALVES, SELECT, SIGN_EXTEND,
+  MOVE, SELECT, SIGN_EXTEND,
   ADD, SUBTRACT, MULTIPLY_ADD, MULTIPLY_WIDE, DIVIDE, REMAINDER, MIN, MAX, NEGATE, ABS,
   AND, OR, XOR, NOT, SHIFT_LEFT, SHIFT_RIGHT, FUNNEL_SHIFT, COUNT_BITS, COMPARE,
   ADD_DOUBLES, SUBTRACT_DOUBLES, MULTIPLY_DOUBLES, DIVIDE_DOUBLES, NEGATE_DOUBLE, ABS_DOUBLE,
-  COMPARE_DOUBLES, LONG_TO_DOUBLE, FLOAT_TO_DOUBLE, COMPARE_AND_SWAP,
+  COMPARE_DOUBLES, ROUND_DOUBLE, LONG_TO_DOUBLE, FLOAT_TO_DOUBLE, COMPARE_AND_SWAP,
   LOAD_ARGUMENT, LOAD, LOAD_CONSTANT, LOAD_VOLATILE, STORE, ATOMIC,
-  BRANCH, RETURN, BLOCK_BARRIER, WARP_BARRIER, MATCH, SHUFFLE_DOWN, NOTHING
+  BRANCH, RETURN, BLOCK_BARRIER, WARP_BARRIER, MATCH, NOTHING
 };
 
 // The registers that every thread has. SINK takes the results that nobody wants.
-enum Register { ZERO, SINK, THREAD, THREADS, BLOCK, BLOCKS, LOWER_LANES, FIRST_DECLARED };
+enum Register { ZERO, SINK, THREAD, BLOCK, BLOCKS, LOWER_LANES, FIRST_DECLARED };
 
 // A comparison is the set of the outcomes for which it holds.
 enum Outcome { LESS = 1, EQUAL = 2, GREATER = 4, UNORDERED = 8 };
@@ -48,7 +48,7 @@ struct Instruction {
   u32 guard = ZERO;
   u32 target = 0;  // of a branch
   u64 mask = ~0ULL;  // the bits of the result
-  Operand operands[5];  // the destination comes first
+  Operand operands[4];  // the destination comes first
 };
 
 struct Kernel {
@@ -99,13 +99,12 @@ constexpr Named<Op> OPCODES[] = {
     {"popc", Op::COUNT_BITS},
     {"add.rn.f64", Op::ADD_DOUBLES}, {"sub.rn.f64", Op::SUBTRACT_DOUBLES},
     {"mul.rn.f64", Op::MULTIPLY_DOUBLES}, {"div.rn.f64", Op::DIVIDE_DOUBLES},
-    {"neg.f64", Op::NEGATE_DOUBLE}, {"abs.f64", Op::ABS_DOUBLE},
+    {"neg.f64", Op::NEGATE_DOUBLE}, {"abs.f64", Op::ABS_DOUBLE}, {"cvt.rni.f64.f64", Op::ROUND_DOUBLE},
     {"cvt.rn.f64", Op::LONG_TO_DOUBLE}, {"cvt.f64.f32", Op::FLOAT_TO_DOUBLE},
     {"ld.param", Op::LOAD_ARGUMENT}, {"ld", Op::LOAD}, {"ld.nc", Op::LOAD_CONSTANT},
     {"ld.volatile", Op::LOAD_VOLATILE}, {"st", Op::STORE},
     {"bra", Op::BRANCH}, {"ret", Op::RETURN}, {"bar.sync", Op::BLOCK_BARRIER},
-    {"bar.warp.sync", Op::WARP_BARRIER}, {"match.any.sync", Op::MATCH},
-    {"shfl.sync.down", Op::SHUFFLE_DOWN}};
+    {"bar.warp.sync", Op::WARP_BARRIER}, {"match.any.sync", Op::MATCH}};
 
 constexpr Named<Op> ATOMICS[] = {{"add", Op::ADD}, {"add.f64", Op::ADD_DOUBLES}, {"min", Op::MIN},
                                  {"max", Op::MAX}, {"cas", Op::COMPARE_AND_SWAP}};
@@ -141,7 +140,7 @@ class Parser {
   std::map<std::string, u32> labels;
   std::map<u32, std::string> branches;
   std::map<std::string, Operand> symbols = {
-      {"%tid.x", {THREAD}}, {"%ntid.x", {THREADS}}, {"%ctaid.x", {BLOCK}}, {"%nctaid.x", {BLOCKS}},
+      {"%tid.x", {THREAD}}, {"%ctaid.x", {BLOCK}}, {"%nctaid.x", {BLOCKS}},
       {"%lanemask_lt", {LOWER_LANES}}, {"shared", {ZERO}}};
 
   // Declares an array such as ".b8 name[64]" at an offset, and returns its size.
@@ -167,9 +166,6 @@ class Parser {
         words.erase(words.begin());
       }
       parseOpcode(words[0], in);
-      if (line.find('{') != std::string::npos) {
-        in.op = line.find('{') < line.find(',') ? Op::SPLIT_HALVES : Op::JOIN_HALVES;
-      }
       parseOperands(words, in);
       kernel.code.push_back(in);
       kernel.opcodes.push_back(words[0]);
@@ -210,8 +206,7 @@ class Parser {
       return;
     }
     for (size_t i = 1; i < words.size(); i++) {
-      // A shuffle has a second result after a bar, which no kernel may use: it is never written.
-      in.operands[i - hasResult] = operand(words[i].substr(0, words[i].find('|')));
+      in.operands[i - hasResult] = operand(words[i]);
     }
   }
 

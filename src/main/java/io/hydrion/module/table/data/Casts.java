@@ -96,7 +96,7 @@ public final class Casts {
   }
 
   /** Returns whether a cast leaves the stored values unchanged, so that it needs no conversion. */
-  private static boolean isWidening(Type from, Type to) {
+  public static boolean isWidening(Type from, Type to) {
     return switch (from.kind()) {
       case BOOL -> to.isInteger();
       case I32 -> to.kind() == Type.Kind.I64;

@@ -205,7 +205,10 @@ final class Aggregation {
       if (n == 0) {
         to.appendNull();
       } else if (isAverage) {
-        to.append(total.doubleValue() / n / unit);
+        // The sum is rounded in the same steps as on the CPU.
+        long low = total.longValue();
+        long carries = total.subtract(BigInteger.valueOf(low)).shiftRight(Long.SIZE).longValue();
+        to.append((carries * 0x1p64 + low) / n / unit);
       } else if (total.bitLength() < Long.SIZE && to.type().holds(total.longValue())) {
         to.append(total.longValue());
       } else {

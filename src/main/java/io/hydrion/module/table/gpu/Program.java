@@ -1,5 +1,6 @@
 package io.hydrion.module.table.gpu;
 
+import io.hydrion.module.table.data.Casts;
 import io.hydrion.module.table.data.Comparison;
 import io.hydrion.module.table.data.Decimals;
 import io.hydrion.module.table.data.Doubles;
@@ -21,6 +22,7 @@ import io.hydrion.module.table.expression.Expression.Or;
 import io.hydrion.module.table.expression.Function;
 import io.hydrion.module.table.gpu.Code.Register;
 import io.hydrion.module.table.gpu.Code.Width;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -53,6 +55,12 @@ final class Program {
   private final Code code;
   private final Sources sources;
   private final Map<Expression, Value> known = new HashMap<>();
+
+  /** Within a CASE, the predicate for the rows that do not need the part being compiled. */
+  private @Nullable Register isUnused;
+
+  /** The number of checks for a zero divisor so far that leave out such rows. */
+  private int partialChecks;
 
   Program(Kernel kernel, Code code, Sources sources) {
     this.kernel = kernel;
@@ -96,10 +104,12 @@ final class Program {
   private Value compile(Expression e) throws UnsupportedException {
     Value value = known.get(e);
     if (value == null) {
+      int checks = partialChecks;
       value = readsTexts(e) ? sources.lookUp(e) : compute(e);
       kernel.checkSize();
       // Constants that happen to be equal get separate arguments, or they would change the kernel.
-      if (!(e instanceof Literal)) {
+      // A division in a CASE must be checked again wherever else it is used.
+      if (!(e instanceof Literal) && checks == partialChecks) {
         known.put(e, value);
       }
     }
@@ -229,11 +239,23 @@ final class Program {
   }
 
   private Value choose(Case choice) throws UnsupportedException {
-    Value result = number(choice.otherwise());
-    for (Branch branch : choice.branches().reversed()) {
+    Register outer = isUnused;
+    List<Register> conditions = new ArrayList<>();
+    List<Value> values = new ArrayList<>();
+    for (Branch branch : choice.branches()) {
       Value condition = truth(branch.condition());
-      Register isChosen = surely(condition.register(), condition.isNull());
-      Value value = number(branch.value());
+      Register holds = surely(condition.register(), condition.isNull());
+      Register isDecided = isUnused;
+      isUnused = either(isDecided, not(holds));
+      conditions.add(holds);
+      values.add(number(branch.value()));
+      isUnused = either(isDecided, holds);
+    }
+    Value result = number(choice.otherwise());
+    isUnused = outer;
+    while (!values.isEmpty()) {
+      Register isChosen = conditions.removeLast();
+      Value value = values.removeLast();
       Register isNull =
           either(
               value.isNull() == null ? null : code.predicate("and.pred", value.isNull(), isChosen),
@@ -254,13 +276,13 @@ final class Program {
   private Value cast(Cast cast) throws UnsupportedException {
     Type from = cast.value().type();
     Type to = cast.type();
-    if (from.isFloat() && to.kind() == Kind.F64) {
+    if (Casts.isWidening(from, to)) {
       return number(cast.value());
     }
-    if (from.isFloat() || from.kind() == Kind.DATE || from.kind() == Kind.TIMESTAMP) {
+    if (from.isFloat() || from.isTime()) {
       return sources.lookUp(cast);
     }
-    if (to.kind() == Kind.F64) {
+    if (to.kind() == Kind.F64 || to.kind() == Kind.NUMERIC) {
       return toDouble(number(cast.value()), Decimals.power(from.scale()));
     }
     if ((to.isInteger() || to.kind() == Kind.DECIMAL) && to.scale() >= from.scale()) {
@@ -295,7 +317,7 @@ final class Program {
     List<Expression> arguments = call.arguments();
     boolean isFloat = call.type().isFloat();
     return switch (function) {
-      case ADD, SUBTRACT, MULTIPLY, DIVIDE, QUOTIENT, MODULO -> {
+      case ADD, SUBTRACT, MULTIPLY, DIVIDE, CHECKED_DIVIDE, QUOTIENT, MODULO -> {
         if (isFloat && (function == Function.QUOTIENT || function == Function.MODULO)) {
           yield sources.lookUp(call);
         }
@@ -307,6 +329,10 @@ final class Program {
       }
       case NEGATE, ABS ->
           changeSign(function == Function.ABS, number(arguments.get(0)), call.type());
+      case ROUND_EVEN -> {
+        Value value = number(arguments.getFirst());
+        yield Value.anyDouble(code.b64("cvt.rni.f64.f64", value.register()), value.isNull());
+      }
       default -> sources.lookUp(call);
     };
   }
@@ -338,14 +364,15 @@ final class Program {
           case MULTIPLY -> "mul.rn.f64";
           default -> "div.rn.f64";
         };
-    if (function == Function.DIVIDE && mayBeZero(right)) {
+    if (function == Function.CHECKED_DIVIDE && mayBeZero(right)) {
       flagIf(code.predicate("setp.eq.f64", right.register(), zero()), isNull);
     }
     return Value.anyDouble(code.b64(opcode, left.register(), right.register()), isNull);
   }
 
   private void flagIf(Register isZero, @Nullable Register isNull) {
-    code.when(surely(isZero, isNull))
+    partialChecks += isUnused == null ? 0 : 1;
+    code.when(surely(isZero, either(isNull, isUnused)))
         .emit("red.global.max.u64", Code.at(sources.divisionFlag(), 0), 1);
   }
 

@@ -81,6 +81,7 @@ public final class SelfTest {
     "d * 2 + f - some / (d + 1)",
     "CASE WHEN few IS NULL OR (d <= f AND NOT sparse = 0) THEN wide ELSE many END",
     "UPPER(word)",
+    "ROUND(d) + CASE WHEN few > 0 THEN some / few ELSE 0 END",
     "ABS(-wide) % (2 * few - 5) + wide % 7",
     "ABS(-d) > 9.5 AND d < f AND NOT (d = 2.0 OR f <= 1.0 OR f >= 3.0 AND d <> 1.5 AND f < 9.0)"
   };

@@ -212,6 +212,11 @@ class GpuEngineTest {
         "SELECT COUNT(*), SUM(u.id) FROM t JOIN t u ON t.d = u.e",
         "SELECT id FROM t WHERE id % 7 = 0",
         "SELECT n % 7, n % -7, n % (2 * id - 81), \"any\" % 3, -n, ABS(n), -d, ABS(d) FROM t",
+        "SELECT n / 7, n / -7, n / (2 * id - 81), n / NULLIF(id, 0), n * 0.5 % 0.3 FROM t",
+        "SELECT id / 0.3, id * 0.1 / 0.1, id * 0.01 / (id + 0.5) + 1, ROUND(d), ROUND(-e) FROM t",
+        "SELECT SUM(id / 4.0), AVG(id * 0.1), MAX(id / 7.0) FROM t WHERE id / 8.0 < 9.5",
+        "SELECT CASE WHEN n <> 0 THEN id / n WHEN id = 0 THEN 0 ELSE 100 / id END FROM t",
+        "SELECT CASE WHEN n = 0 THEN 0 WHEN id / n > 1 THEN 1 END FROM t",
         "SELECT n % 3, COUNT(*) FROM t GROUP BY 1 ORDER BY 1",
         "SELECT d < e, d = e, d > 1, d >= 1, d <> 1, d < 1, d <= 1, d = 1 FROM t"
       })
@@ -220,11 +225,13 @@ class GpuEngineTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"id % n", "id / (d * 2)"})
+  @ValueSource(strings = {"id % n", "id / n", "id / (d * 2)", "id / (n * 0.0001)", "CASE WHEN n > 0 THEN id / n END + id / n"})
   void divisionByZero_isLeftToTheCpu(String quotient) {
-    String text = "SELECT COUNT(" + quotient + ") FROM t";
+    String text = "SELECT MAX(" + quotient + ") FROM t";
     assertThatThrownBy(() -> engine.execute(sql(text, extremes()), Query.unlimited(), Choice.GPU))
         .hasMessage("DEVICE GPU: a division by zero");
+    assertThatThrownBy(() -> CpuEngine.execute(sql(text, extremes()), Query.unlimited()))
+        .hasMessage("division by zero");
     assertSame(sql(text + " WHERE n <> 0 AND d <> 0", extremes()));
   }
 

@@ -40,7 +40,7 @@ public final class KernelBenchmark {
         expected[2][1] += value >= 0 ? 1 : 0;
       }
       String[] queries = {KernelWork.FILTER, KernelWork.GROUPS, KernelWork.JOIN};
-      String[] kernels = {"filterSum", "fewGroups", "join"};
+      String[] kernels = {"filteredSum", "groupedSum", "joinedSum"};
       for (int i = 0; i < queries.length; i++) {
         PerRow ours = work.measure(queries[i]);
         PerRow theirs = handWritten(work, ptx, kernels[i], expected[i]);
