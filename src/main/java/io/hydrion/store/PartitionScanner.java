@@ -7,6 +7,7 @@ import io.hydrion.store.tier.TierKey;
 import io.hydrion.util.Blocks;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
+import java.nio.ByteBuffer;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import java.util.random.RandomGenerator;
@@ -19,6 +20,11 @@ public final class PartitionScanner {
   private static final int RANDOM_SAMPLE = 16;
 
   private static final int KEYS_PER_DISK_BUCKET = 8;
+
+  /** A scan prefetches the records of a slot that has at most this many. */
+  private static final int PREFETCHED_MAX = 1024;
+
+  private static final int CACHE_LINE_BYTES = 64;
 
   /**
    * The delay before a hash that could not be swept is tried again. Without it, such hashes would
@@ -95,11 +101,30 @@ public final class PartitionScanner {
           }
         };
     LongConsumer visiting = element -> once.visit(partition.load(entry, slot, element));
+    if (cursor == 0 && keys.size(slot & slotMask) <= PREFETCHED_MAX) {
+      prefetch(slot, entry);
+    }
     long next = cursor;
     do {
       next = scanBucket(slot, next, visiting, once);
     } while (next != 0 && wantsMore.getAsBoolean());
     return next;
+  }
+
+  /** Reads a slot's scattered records in a tight loop, so that their cache misses overlap. */
+  private void prefetch(int slot, Entry entry) {
+    LongArrayList elements = SAMPLED.get();
+    elements.clear();
+    keys.forEach(slot & slotMask, elements::add);
+    int sum = 0;
+    for (int i = 0; i < elements.size(); i++) {
+      int address = KeyIndex.address(elements.getLong(i));
+      ByteBuffer chunk = arena.chunk(address);
+      int offset = arena.offset(address);
+      sum += Blocks.get(chunk, offset);
+      sum += Blocks.get(chunk, Math.min(offset + CACHE_LINE_BYTES, chunk.capacity() - 1));
+    }
+    entry.position = sum; // keeps the JIT compiler from eliminating the prefetch reads
   }
 
   /**

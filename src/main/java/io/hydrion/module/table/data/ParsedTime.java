@@ -1,6 +1,7 @@
 package io.hydrion.module.table.data;
 
 import java.time.ZoneId;
+import java.time.ZoneOffset;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,5 +33,10 @@ public record ParsedTime(long day, long micros, @Nullable ZoneId zone, boolean i
   /** Whether a column of a type can hold this time without losing a part of its time of day. */
   public boolean fits(Type type) {
     return !isRounded && (micros == 0 || !type.equals(Type.DATE));
+  }
+
+  /** Whether a column of a type, read as UTC, has the instant that was written. */
+  public boolean keepsZone(Type type) {
+    return zone == null || type.equals(Type.TIMESTAMPTZ) || zone.normalized().equals(ZoneOffset.UTC);
   }
 }

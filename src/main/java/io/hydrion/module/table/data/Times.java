@@ -38,11 +38,16 @@ public final class Times {
    * @throws TableException if it is invalid or out of range
    */
   public static long parse(byte[] a, int off, int len, Type type, TimeSettings settings) {
+    return parseFields(a, off, len, type, settings.order()).as(type, settings.zone());
+  }
+
+  /** Like {@link #parse}, but returns all that was written, also what the type would ignore. */
+  public static ParsedTime parseFields(byte[] a, int off, int len, Type type, TimeSettings.DateOrder order) {
     ValueText.checkLength(type, a, off, len);
-    for (String pattern : Objects.requireNonNull(PATTERNS.get(settings.order()))) {
+    for (String pattern : Objects.requireNonNull(PATTERNS.get(order))) {
       ParsedTime time = TimeParser.parse(a, off, len, pattern);
       if (time != null) {
-        return time.as(type, settings.zone());
+        return time;
       }
     }
     throw ValueText.unreadable(a, off, len, type);

@@ -95,6 +95,10 @@ static long parseLong(Type type, byte[] a, int off, int len) {
 
 static double parseDouble(Type type, byte[] a, int off, int len) {
     checkLength(type, a, off, len);
+    double plain = type.kind() == Type.Kind.F32 ? Double.NaN : Decimals.parseShort(a, off, len);
+    if (!Double.isNaN(plain)) {
+      return plain;
+    }
     String text = Bytes.string(a, off, len).strip();
     switch (Bytes.lower(text)) {
       case "nan" -> {

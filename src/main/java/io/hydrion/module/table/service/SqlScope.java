@@ -40,7 +40,7 @@ final class SqlScope {
   /*
    * The planner knows only tables, so a view or a function is given to it as an empty table with the
    * right columns. In the resulting plan, plan() replaces each view by the plan of its own query.
-   * Once the whole plan shows what is needed of each function, load() reads the live data.
+   * Once the whole plan shows what is needed of each function, load() puts the live data in.
    *
    * A view's query may depend on the order of columns, as SELECT * in a UNION does. So the planner
    * is shown the relations behind a view with the columns that they had at CREATE VIEW.
@@ -294,7 +294,7 @@ ExpressionParser expressions() { return ExpressionParser.of(query.now(), query.b
         .strip();
   }
 
-  /** Reads the live data that a plan needs, and returns a plan that can run. */
+  /** Connects a plan to the live data that it needs, and returns a plan that can run. */
   Plan load(Plan plan) {
     if (liveTables.isEmpty()) {
       return plan;
@@ -304,9 +304,13 @@ ExpressionParser expressions() { return ExpressionParser.of(query.now(), query.b
     for (LiveTable table : liveTables.values()) {
       ScanUsage usage = usages.get(table.placeholder.table());
       if (usage != null) {
-        loaded.put(table.placeholder.table(), table.load(usage, query.budget()));
+        loaded.put(table.placeholder.table(), table.load(usage, combinesInputs(plan), query));
       }
     }
     return replace(plan, loaded);
+  }
+
+  private static boolean combinesInputs(Plan plan) {
+    return plan.inputs().size() > 1 || plan.inputs().stream().anyMatch(SqlScope::combinesInputs);
   }
 }
