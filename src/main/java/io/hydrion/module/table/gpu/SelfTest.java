@@ -1,5 +1,25 @@
 package io.hydrion.module.table.gpu;
 
+import static io.hydrion.module.table.expression.Expressions.and;
+import static io.hydrion.module.table.expression.Expressions.call;
+import static io.hydrion.module.table.expression.Expressions.choose;
+import static io.hydrion.module.table.expression.Expressions.compare;
+import static io.hydrion.module.table.expression.Expressions.equal;
+import static io.hydrion.module.table.expression.Expressions.isNull;
+import static io.hydrion.module.table.expression.Expressions.literal;
+import static io.hydrion.module.table.expression.Expressions.not;
+import static io.hydrion.module.table.expression.Expressions.or;
+import static io.hydrion.module.table.expression.Function.ABS;
+import static io.hydrion.module.table.expression.Function.ADD;
+import static io.hydrion.module.table.expression.Function.DIVIDE;
+import static io.hydrion.module.table.expression.Function.MODULO;
+import static io.hydrion.module.table.expression.Function.MULTIPLY;
+import static io.hydrion.module.table.expression.Function.NEGATE;
+import static io.hydrion.module.table.expression.Function.QUOTIENT;
+import static io.hydrion.module.table.expression.Function.ROUND_EVEN;
+import static io.hydrion.module.table.expression.Function.SUBTRACT;
+import static io.hydrion.module.table.expression.Function.UPPER;
+
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.BudgetException;
 import io.hydrion.memory.NoMemoryException;
@@ -17,7 +37,8 @@ import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.encoding.Longs;
 import io.hydrion.module.table.encoding.Packer;
 import io.hydrion.module.table.expression.Expression;
-import io.hydrion.module.table.sql.ExpressionParser;
+import io.hydrion.module.table.expression.Expression.Branch;
+import io.hydrion.module.table.data.Comparison;
 import io.hydrion.module.table.gpu.DeviceException.Kind;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.Plan;
@@ -71,20 +92,6 @@ public final class SelfTest {
           .column("f", Type.F32)
           .nullable("word", Type.TEXT)
           .build();
-
-  /**
-   * The test expressions. Together with the grouping and join tests, they cover every kernel
-   * operation.
-   */
-  private static final String[] EXPRESSIONS = {
-    "id * 3 - run + medium",
-    "d * 2 + f - some / (d + 1)",
-    "CASE WHEN few IS NULL OR (d <= f AND NOT sparse = 0) THEN wide ELSE many END",
-    "UPPER(word)",
-    "ROUND(d) + CASE WHEN few > 0 THEN some / few ELSE 0 END",
-    "ABS(-wide) % (2 * few - 5) + wide % 7",
-    "ABS(-d) > 9.5 AND d < f AND NOT (d = 2.0 OR f <= 1.0 OR f >= 3.0 AND d <> 1.5 AND f < 9.0)"
-  };
 
   private final Launcher launcher;
   private final Budget heap;
@@ -143,9 +150,9 @@ public final class SelfTest {
     check("groups in an array", gpu -> groups(table, List.of("few", "some")));
     check("groups in a hash table", gpu -> groups(table, List.of("many")));
     check("a hash table that grows", gpu -> growth(table));
-    check("a sort", gpu -> sort(filter(table, "word LIKE '%11%' OR some < 20"), Long.MAX_VALUE));
+    check("a sort", gpu -> sort(below(table, "some", 25), Long.MAX_VALUE));
     check("the first rows of a sort", gpu -> sort(table, 10));
-    check("a filter and a projection", gpu -> projection(filter(table, "some > 200")));
+    check("a filter and a projection", gpu -> projection(below(table, "some", 50)));
     check("a join by dense keys", gpu -> groups(join(table, "some"), List.of("few")));
     check("a join by hashed keys", gpu -> groups(join(table, "many"), List.of("few")));
     check("bit packing", gpu -> packing(false));
@@ -208,22 +215,44 @@ public final class SelfTest {
     return next.finish();
   }
 
-  private static Expression parse(Plan input, String text) {
-    return ExpressionParser.parse(text, input::column);
+  /**
+   * Returns the test expressions. Together with the grouping and join tests, they cover every
+   * kernel operation. They are not parsed, because SQL is an optional dependency.
+   */
+  private static List<Expression> expressions(Plan input) {
+    Expression few = input.column("few");
+    Expression some = input.column("some");
+    Expression wide = input.column("wide");
+    Expression d = input.column("d");
+    Expression f = input.column("f");
+    Expression condition =
+        or(isNull(few), and(compare(Comparison.LESS, d, f), not(equal(input.column("sparse"), literal(0)))));
+    List<Expression> all = new ArrayList<>();
+    all.add(call(SUBTRACT, call(MULTIPLY, input.column("id"), literal(3)), input.column("run")));
+    all.add(call(SUBTRACT, call(MULTIPLY, d, f), call(DIVIDE, some, call(ADD, d, literal(1)))));
+    all.add(choose(List.of(new Branch(condition, wide)), input.column("many")));
+    all.add(call(UPPER, input.column("word")));
+    all.add(call(MODULO, call(ABS, call(NEGATE, wide)), call(ADD, few, literal(2))));
+    all.add(call(QUOTIENT, wide, call(SUBTRACT, few, literal(7))));
+    all.add(call(ROUND_EVEN, call(ABS, call(NEGATE, d))));
+    for (Comparison comparison : Comparison.values()) {
+      all.add(compare(comparison, d, literal(9999.5)));
+    }
+    return all;
   }
 
-  private static Plan filter(Plan input, String condition) {
-    return new Filter(input, parse(input, condition));
+  private static Plan below(Plan input, String column, long limit) {
+    return new Filter(input, compare(Comparison.LESS, input.column(column), literal(limit)));
   }
 
   /** Builds the test join, whose build side has several rows for some keys. */
   private static Plan join(Plan table, String key) {
-    Plan some = filter(table, "id < 2000");
+    Plan some = below(table, "id", 2000);
     Plan right =
         new Project(some, List.of(some.column(key), some.column("f")), List.of("key", "f"));
     List<String> kept = List.of("few", key, "wide");
-    Plan every = filter(table, "medium < 6000");
-    Plan left = new Project(every, kept.stream().map(name -> parse(every, name)).toList(), kept);
+    Plan every = below(table, "medium", 6000);
+    Plan left = new Project(every, kept.stream().<Expression>map(every::column).toList(), kept);
     return Plan.Join.on(left, right, JoinKind.LEFT, List.of(key), List.of("key"));
   }
 
@@ -246,7 +275,7 @@ public final class SelfTest {
             AggregateCall.of(AggregateCall.Kind.SUM, input.column("wide")),
             AggregateCall.of(AggregateCall.Kind.MIN, input.column("wide")),
             AggregateCall.of(AggregateCall.Kind.MAX, input.column("f")));
-    List<Expression> keys = names.stream().map(name -> parse(input, name)).toList();
+    List<Expression> keys = names.stream().<Expression>map(input::column).toList();
     Aggregate plan = new Aggregate(input, keys, calls, unnamed(keys.size() + calls.size()));
     Plan groups = new Scan("groups", new Aggregation(plan, pipeline(input)).run(launcher));
     List<SortKey> order = plan.columns().stream().map(SortKey::ascending).toList();
@@ -257,7 +286,7 @@ public final class SelfTest {
   private boolean growth(Plan input) throws DeviceException, UnsupportedException {
     Pass pass = new Pass("claimKeys", pipeline(input));
     Code code = pass.loop.body;
-    Code.Register key = pass.program.number(parse(input, "some + 1")).register();
+    Code.Register key = pass.program.number(call(ADD, input.column("some"), literal(1))).register();
     code.emit("red.global.add.u64", Code.at(GroupTable.claim(pass.kernel, code, key, 2), 8), 1);
     GroupTable table = new GroupTable(launcher, 2);
     table.reserve(Scratch.ROWS, pass.kernel);
@@ -278,10 +307,7 @@ public final class SelfTest {
   }
 
   private boolean projection(Plan input) throws DeviceException, UnsupportedException {
-    List<Expression> columns = new ArrayList<>();
-    for (String text : EXPRESSIONS) {
-      columns.add(parse(input, text));
-    }
+    List<Expression> columns = expressions(input);
     Plan plan = new Project(input, columns, unnamed(columns.size()));
     return areEqual(new Projection(plan, pipeline(plan)).run(launcher), onCpu(plan));
   }
