@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.module.table.gpu.KernelWork.Distribution;
 import io.hydrion.module.table.gpu.KernelWork.PerRow;
+import io.hydrion.testing.Nightly;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -46,8 +47,9 @@ class GpuWorkTest {
         .isLessThan(100);
   }
 
+  @Nightly
   @ParameterizedTest
-  @CsvSource({"false, DENSE", "false, SPARSE", "false, SKEWED", "true, DENSE", "true, SKEWED"})
+  @CsvSource({"false, DENSE", "false, SPARSE", "false, SKEWED", "true, DENSE", "true, SPARSE", "true, SKEWED"})
   void workPerRow_hardlyGrowsWithTheKeys(boolean isJoin, Distribution distribution) {
     PerRow few = work.measureKeys(isJoin, distribution, 1000);
     PerRow many = work.measureKeys(isJoin, distribution, 1_000_000);
