@@ -55,7 +55,7 @@ final class ColumnReader {
         layouts.stream()
             .map(Format::of)
             .distinct()
-            .sorted(Comparator.comparing(Format::encoding).thenComparing(Format::bits))
+            .sorted(Comparator.comparing(Format::encoding).thenComparingInt(Format::bits))
             .toList();
     if (formats.size() <= 1) {
       decode(formats.isEmpty() ? new Format(Encoding.PLAIN, 0) : formats.getFirst());

@@ -90,13 +90,37 @@ final class JoinTable {
     return column.type().isFloat() ? Doubles.order(column.doubles()[row]) : column.longs()[row];
   }
 
+  /**
+   * Returns a key's slot, which is free if the key is new. This is Robin Hood hashing: a key takes
+   * the place of one that is closer to its first slot. Otherwise a late key could end up far from
+   * its own, and slow down the whole join if most rows probe for it.
+   */
   private int claim(long key) {
+    int mask = slotKeys.length - 1;
     int slot = Keys.slot(key, slotKeys.length);
-    while (firstRows[slot] != 0 && slotKeys[slot] != key) {
-      slot = (slot + 1) & (slotKeys.length - 1);
+    for (int distance = 0; firstRows[slot] != 0 && slotKeys[slot] != key; distance++) {
+      if (((slot - Keys.slot(slotKeys[slot], slotKeys.length)) & mask) < distance) {
+        vacate(slot);
+        break;
+      }
+      slot = (slot + 1) & mask;
     }
     slotKeys[slot] = key;
     return slot;
+  }
+
+  /** Moves the entries from a slot up to the next free one forward by one. */
+  private void vacate(int slot) {
+    int mask = slotKeys.length - 1;
+    int free = slot;
+    while (firstRows[free] != 0) {
+      free = (free + 1) & mask;
+    }
+    for (; free != slot; free = (free - 1) & mask) {
+      firstRows[free] = firstRows[(free - 1) & mask];
+      slotKeys[free] = slotKeys[(free - 1) & mask];
+    }
+    firstRows[slot] = 0;
   }
 
   /** Returns the maximum number of rows that the join makes of one row. */

@@ -24,22 +24,6 @@ final class Kernel {
   /** The maximum number of 64-bit arguments. Every supported GPU accepts 4 KiB of them. */
   static final int ARGUMENTS_MAX = 512;
 
-  /** Without "minnctapersm", the compiler spills registers to memory to fit more blocks. */
-  private static final String TEMPLATE =
-      """
-      .version 8.0
-      .target sm_75
-      .address_size 64
-      .extern .shared .align 8 .b8 shared[];
-      .visible .entry %s(.param .align 8 .b8 arguments[%s]) .maxntid %s, 1, 1 .minnctapersm 1
-      {
-      .reg .pred %%p<%s>;
-      .reg .b32 %%r<%4$s>;
-      .reg .b64 %%d<%4$s>;
-      %s  ret;
-      }
-      """;
-
   private record Argument(int index, Register register) {}
 
   private final String name;
@@ -87,8 +71,12 @@ final class Kernel {
 
   /** Returns the register of an argument whose value is {@link #set} before a launch. */
   Register argument(String key) {
-    return named.computeIfAbsent(key, unused -> new Argument(arguments.size(), constant(0)))
-        .register;
+    Argument argument = named.get(key);
+    if (argument == null) {
+      argument = new Argument(arguments.size(), constant(0));
+      named.put(key, argument);
+    }
+    return argument.register;
   }
 
   Kernel set(String key, long value) {
@@ -136,6 +124,20 @@ final class Kernel {
   String text() {
     StringBuilder body = new StringBuilder();
     sections.forEach(section -> body.append(section.text()));
-    return TEMPLATE.formatted(name, 8 * arguments.size(), Device.BLOCK, symbols, body);
+    // Without "minnctapersm", the compiler spills registers to memory to fit more blocks.
+    return """
+    .version 8.0
+    .target sm_75
+    .address_size 64
+    .extern .shared .align 8 .b8 shared[];
+    .visible .entry %s(.param .align 8 .b8 arguments[%s]) .maxntid %s, 1, 1 .minnctapersm 1
+    {
+    .reg .pred %%p<%s>;
+    .reg .b32 %%r<%4$s>;
+    .reg .b64 %%d<%4$s>;
+    %s  ret;
+    }
+    """
+        .formatted(name, 8 * arguments.size(), Device.BLOCK, symbols, body);
   }
 }

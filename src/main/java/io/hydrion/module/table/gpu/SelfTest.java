@@ -30,6 +30,7 @@ import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.cpu.Result;
+import io.hydrion.module.table.data.Comparison;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -38,7 +39,6 @@ import io.hydrion.module.table.encoding.Longs;
 import io.hydrion.module.table.encoding.Packer;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Branch;
-import io.hydrion.module.table.data.Comparison;
 import io.hydrion.module.table.gpu.DeviceException.Kind;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.Plan;
@@ -226,7 +226,9 @@ public final class SelfTest {
     Expression d = input.column("d");
     Expression f = input.column("f");
     Expression condition =
-        or(isNull(few), and(compare(Comparison.LESS, d, f), not(equal(input.column("sparse"), literal(0)))));
+        or(
+            isNull(few),
+            and(compare(Comparison.LESS, d, f), not(equal(input.column("sparse"), literal(0)))));
     List<Expression> all = new ArrayList<>();
     all.add(call(SUBTRACT, call(MULTIPLY, input.column("id"), literal(3)), input.column("run")));
     all.add(call(SUBTRACT, call(MULTIPLY, d, f), call(DIVIDE, some, call(ADD, d, literal(1)))));

@@ -23,7 +23,6 @@ import io.hydrion.module.table.cpu.Result;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
-import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.format.TableLog;
 import io.hydrion.module.table.gpu.GpuEngine.Choice;
@@ -40,6 +39,7 @@ import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.plan.Plan.Sort;
 import io.hydrion.module.table.plan.PlanTest;
 import io.hydrion.module.table.plan.SortKey;
+import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.module.table.sql.Sql;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
@@ -225,7 +225,14 @@ class GpuEngineTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"id % n", "id / n", "id / (d * 2)", "id / (n * 0.0001)", "CASE WHEN n > 0 THEN id / n END + id / n"})
+  @ValueSource(
+      strings = {
+        "id % n",
+        "id / n",
+        "id / (d * 2)",
+        "id / (n * 0.0001)",
+        "CASE WHEN n > 0 THEN id / n END + id / n"
+      })
   void divisionByZero_isLeftToTheCpu(String quotient) {
     String text = "SELECT MAX(" + quotient + ") FROM t";
     assertThatThrownBy(() -> engine.execute(sql(text, extremes()), Query.unlimited(), Choice.GPU))
@@ -403,6 +410,13 @@ class GpuEngineTest {
     if (kind == JoinKind.LEFT) {
       assertSame(join(filter(join, "v > x"), JoinKind.INNER, "k4", 100, i -> i / 3));
     }
+  }
+
+  @ParameterizedTest
+  @EnumSource(JoinKind.class)
+  void joins_withKeysThatAreHashed(JoinKind kind) {
+    Plan left = new Scan("t", numbers(3000, i -> i * 1_000_003));
+    assertSame(join(left, kind, "k", 2200, i -> i % 1900 * 1_000_003));
   }
 
   /**

@@ -74,7 +74,9 @@ class GpuExpressionsTest {
           compared++;
         }
       }
-      assertThat(engine.status().state()).as(engine.status().reason()).isEqualTo(GpuStatus.State.READY);
+      assertThat(engine.status().state())
+          .as(engine.status().reason())
+          .isEqualTo(GpuStatus.State.READY);
     }
     assertThat(compared).isGreaterThan(count / 5);
   }

@@ -32,12 +32,12 @@ class GpuWorkTest {
     }
   }
 
-  /** The kernels of {@code benchmarks/lib/handwritten.cu} take 18, 52 and 22 instructions. */
+  /** The kernels of {@code benchmarks/lib/handwritten.cu} take 20, 25 and 21 instructions. */
   @Test
   void queries_areCloseToHandWrittenKernels() {
-    assertThat(work.measure(KernelWork.FILTER).instructions()).isLessThan(1.5 * 18);
-    assertThat(work.measure(KernelWork.GROUPS).instructions()).isLessThan(1.5 * 52);
-    assertThat(work.measure(KernelWork.JOIN).instructions()).isLessThan(1.5 * 22);
+    assertThat(work.measure(KernelWork.FILTER).instructions()).isLessThan(1.25 * 20);
+    assertThat(work.measure(KernelWork.GROUPS).instructions()).isLessThan(1.25 * 25);
+    assertThat(work.measure(KernelWork.JOIN).instructions()).isLessThan(1.25 * 21);
   }
 
   @ParameterizedTest
@@ -49,10 +49,17 @@ class GpuWorkTest {
 
   @Nightly
   @ParameterizedTest
-  @CsvSource({"false, DENSE", "false, SPARSE", "false, SKEWED", "true, DENSE", "true, SPARSE", "true, SKEWED"})
+  @CsvSource({
+    "false, DENSE",
+    "false, SPARSE",
+    "false, SKEWED",
+    "true, DENSE",
+    "true, SPARSE",
+    "true, SKEWED"
+  })
   void workPerRow_hardlyGrowsWithTheKeys(boolean isJoin, Distribution distribution) {
     PerRow few = work.measureKeys(isJoin, distribution, 1000);
     PerRow many = work.measureKeys(isJoin, distribution, 1_000_000);
-    assertThat(many.instructions()).isLessThan(3 * few.instructions());
+    assertThat(many.instructions()).isBetween(few.instructions() / 3, 3 * few.instructions());
   }
 }
