@@ -13,7 +13,6 @@ import io.hydrion.module.table.expression.Function;
 import io.hydrion.module.table.expression.Rewriter;
 import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.module.table.sql.text.Parameters;
-import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.math.BigDecimal;
@@ -303,7 +302,7 @@ final class Scalars {
     }
     return switch (name) {
       case "$CAST" -> implicitCast(a.getFirst(), SqlTypes.of(call.getType()));
-
+      case "$DECODE" -> Expressions.cast(a.getFirst(), Type.TEXT);
       case "NOW", "CURRENT_TIMESTAMP", "LOCALTIMESTAMP" -> {
         if (!a.isEmpty()) {
           throw unsupported(call.toString());

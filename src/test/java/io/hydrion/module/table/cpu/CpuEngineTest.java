@@ -11,7 +11,7 @@ import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.data.Type;
-import io.hydrion.module.table.sql.ExpressionParser;
+import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.Explain;
@@ -28,7 +28,9 @@ import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.plan.Plan.Sort;
 import io.hydrion.module.table.plan.PlanTest;
 import io.hydrion.module.table.plan.SortKey;
+import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.util.time.Clock;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
@@ -59,6 +61,10 @@ class CpuEngineTest {
     return new Filter(plan, ExpressionParser.parse(condition, plan::column));
   }
 
+  private static Expression parse(String condition) {
+    return ExpressionParser.parse(condition, scan()::column);
+  }
+
   private static Reason reasonOf(Plan plan, Query query) {
     try {
       CpuEngine.execute(plan, query);
@@ -77,7 +83,11 @@ class CpuEngineTest {
     List<Plan> plans =
         List.of(
             scan(),
-            where(scan(), "id + id >= id AND ".repeat(500) + "id < part"),
+            new Filter(
+                scan(),
+                Expressions.and(
+                    Expressions.and(Collections.nCopies(500, parse("id + id >= id"))),
+                    parse("id < part"))),
             new Distinct(scan()),
             where(scan(), "length(replace('" + "x".repeat(2000) + "', 'x', cast(id AS TEXT))) < 0"),
             new Sort(scan(), List.of(SortKey.ascending(scan().column("id")))),
@@ -244,7 +254,7 @@ class CpuEngineTest {
 
   @Test
   void nestedFunctions_computeTheirArgumentOnce() {
-    for (String call : List.of("ABS(ABS(", "DAY(ADD_DAYS(DATE '2024-01-01', ")) {
+    for (String call : List.of("ABS(ABS(", "DAY(DATE '2024-01-01' + (")) {
       Plan plan = where(scan(), "id < 5 AND " + call.repeat(30) + "id" + "))".repeat(30) + " >= 0");
       assertThat(CpuEngine.execute(plan, query(16 << 20, Long.MAX_VALUE, Clock.system())).rows())
           .isEqualTo(5);

@@ -1,5 +1,4 @@
 package io.hydrion.module.table.expression;
-import io.hydrion.module.table.sql.ExpressionParser;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -9,6 +8,7 @@ import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.testing.Integration;
 import io.hydrion.util.Bytes;
 import java.util.Locale;
@@ -42,7 +42,7 @@ class LongTextsTest {
         "REPLACE(s, 'x', '')",
         "LENGTH(s)",
         "s LIKE '%x_y'",
-        "s < s",
+        "s < t",
         "STRPOS(s, 'y')",
         "REGEXP_LIKE(s, 'y')"
       })
@@ -72,7 +72,7 @@ class LongTextsTest {
   @ValueSource(
       strings = {
         "COALESCE(s, '')",
-        "CAST(CAST(s AS BYTES) AS TEXT)",
+        "CONVERT_FROM(CAST(s AS BYTES), 'UTF8')",
         "CONCAT(s, 'y')",
         "REPLACE(s, 'x', 'y')",
         "REGEXP_REPLACE(s, 'x', 'y')"

@@ -46,7 +46,8 @@ class SqlFunctionsTest extends CommandTest {
         "SELECT NOW(), CURRENT_TIMESTAMP, CURRENT_DATE, COUNT(*) FROM t WHERE seen > NOW() -"
             + " INTERVAL '36 hours'";
     for (long recent : new long[] {2, 2, 0}) {
-      assertThat(sql(statement)).isEqualTo(list(now() + "+00", now() + "+00", now().substring(0, 10), recent));
+      assertThat(sql(statement))
+          .isEqualTo(list(now() + "+00", now() + "+00", now().substring(0, 10), recent));
       clock.advanceMillis(Times.DAY_MICROS / 1000 + 7);
     }
   }
@@ -121,7 +122,7 @@ class SqlFunctionsTest extends CommandTest {
       assertThat(run(command, "0", "SELECT 1 + 1"))
           .isEqualTo(list(list("?column?"), list("I32"), list(list(2L))));
     }
-    String series = "SELECT n, n * n, '" + "x".repeat(200) + "' FROM RANGE(?) n";
+    String series = "SELECT n, n * n AS square, '" + "x".repeat(200) + "' FROM RANGE(?) n";
     assertThat(run("TABLE.SQL", "0", "INTO", "squares", series, "PARAMS", "1", "70000"))
         .isEqualTo(70_000L);
     assertThat(run("TABLE.EXPLAIN", "0", "SQL", "SELECT 1")).asString().contains("Scan");
@@ -136,8 +137,7 @@ class SqlFunctionsTest extends CommandTest {
   @Test
   void describeAndExplain_giveRows() {
     assertThat(sql("DESCRIBE \"t\";")).isEqualTo(list("id", "I64", "NO"));
-    assertThat(sql("desc SELECT MAX(seen) FROM t"))
-        .isEqualTo(list("max", "TIMESTAMP", "YES"));
+    assertThat(sql("desc SELECT MAX(seen) FROM t")).isEqualTo(list("max", "TIMESTAMP", "YES"));
     assertThat(sql("DESCRIBE u"))
         .isEqualTo("-ERR 'u' is not among the keys of the query (SQLSTATE 42P01)");
     assertThat(sql("EXPLAIN SELECT * FROM t WHERE id = ?", "2"))
