@@ -836,7 +836,16 @@ class GpuEngineTest {
         refused.merge(e.getMessage().substring(12), 1, Integer::sum);
         return false;
       }
-      throw new AssertionError("seed " + seed + "\n" + Explain.explain(plan), e);
+      // The engines may evaluate an expression for a row whose value the interpreter never needs.
+      assertThatThrownBy(
+              () -> CpuEngine.execute(plan, Query.unlimited()),
+              "seed %d: %s%n%s",
+              seed,
+              e,
+              Explain.explain(plan))
+          .hasMessage("division by zero")
+          .hasMessage(e.getMessage());
+      return false;
     }
     assertThat(actual).as("seed %d%n%s", seed, Explain.explain(plan)).isEqualTo(expected);
     return true;

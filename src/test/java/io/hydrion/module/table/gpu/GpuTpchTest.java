@@ -10,7 +10,6 @@ import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.sql.Duck;
 import io.hydrion.module.table.sql.Sql;
 import io.hydrion.module.table.sql.Tpch;
-import io.hydrion.testing.Nightly;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.util.List;
@@ -22,7 +21,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Each query of TPC-H uses the GPU, and gives the rows that the CPU gives. */
-@Nightly
 @Tag("gpu")
 class GpuTpchTest {
   private static GpuEngine engine;
