@@ -1,6 +1,6 @@
 package io.hydrion.module.table.gpu;
 
-import io.hydrion.module.table.gpu.Code.Register;
+import io.hydrion.module.table.gpu.PtxCode.Register;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -74,7 +74,9 @@ final class Accumulators {
     for (int i = 0; i < cells.size(); i++) {
       Cell cell = cells.get(i);
       String opcode = "red." + space + "." + cell.operation.atomic;
-      loop.body.unless(cell.isNull).emit(opcode, Code.at(address, offset + i * stride), cell.value);
+      loop.body
+          .unless(cell.isNull)
+          .emit(opcode, PtxCode.at(address, offset + i * stride), cell.value);
     }
   }
 
@@ -90,7 +92,7 @@ final class Accumulators {
       return;
     }
     int copies = Integer.highestOneBit(Math.clamp(COPIES_BYTES_MAX / bytes, 1, Device.WARP));
-    Code start = kernel.start;
+    PtxCode start = kernel.start;
     Register shared = kernel.shared((int) bytes * copies);
     Register thread = start.b64("cvt.u64.u32", kernel.thread);
     start.loop(
@@ -115,31 +117,31 @@ final class Accumulators {
       Cell cell = cells.get(i);
       Register own = kernel.start.b64("mov.b64", 0);
       loop.body.unless(cell.isNull).emit(cell.operation.plain, own, own, cell.value);
-      loop.end.emit("red.shared." + cell.operation.atomic, Code.at(copy, i * stride), own);
+      loop.end.emit("red.shared." + cell.operation.atomic, PtxCode.at(copy, i * stride), own);
     }
   }
 
   /** Emits the code that combines a block's copies of a group, and adds them to the result. */
   private void flush(Register shared, int copies, Register array, Register group) {
-    Code code = loop.end;
+    PtxCode code = loop.end;
     Register from = code.address(shared, group, 8 * copies * cells.size());
     Register to = code.address(array, group, 8 * cells.size());
     for (int i = 0; i < cells.size(); i++) {
       Operation operation = cells.get(i).operation;
       int offset = 8 * copies * i;
-      Register all = code.b64("ld.shared.u64", Code.at(from, offset));
+      Register all = code.b64("ld.shared.u64", PtxCode.at(from, offset));
       if (copies > 1) {
         code.loop(
             1,
             copies,
             1,
             copy -> {
-              Object address = Code.at(code.address(from, copy, 8), offset);
+              Object address = PtxCode.at(code.address(from, copy, 8), offset);
               code.emit(operation.plain, all, all, code.b64("ld.shared.u64", address));
             });
       }
       code.when(code.predicate("setp.ne.s64", all, 0))
-          .emit("red.global." + operation.atomic, Code.at(to, 8 * i), all);
+          .emit("red.global." + operation.atomic, PtxCode.at(to, 8 * i), all);
     }
   }
 }

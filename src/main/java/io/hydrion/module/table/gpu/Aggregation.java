@@ -9,7 +9,7 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.IsNull;
 import io.hydrion.module.table.gpu.Accumulators.Operation;
-import io.hydrion.module.table.gpu.Code.Register;
+import io.hydrion.module.table.gpu.PtxCode.Register;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.Plan.Aggregate;
 import java.math.BigInteger;
@@ -41,13 +41,13 @@ final class Aggregation {
   private final Aggregate plan;
   private final Pipeline pipeline;
   private final Pass pass;
-  private final Code code;
+  private final PtxCode code;
   private final Accumulators cells;
   private final Register one;
   private final List<Finish> results = new ArrayList<>();
 
   /** The columns of the key. A digit is a value's distance from its lower bound; NULL is last. */
-  private final List<Value> digits = new ArrayList<>();
+  private final List<KernelValue> digits = new ArrayList<>();
 
   private final boolean isHashed;
 
@@ -82,7 +82,8 @@ final class Aggregation {
     pass.kernel.checkSize();
   }
 
-  private Register addDigit(@Nullable Register lower, Value value) throws UnsupportedException {
+  private Register addDigit(@Nullable Register lower, KernelValue value)
+      throws UnsupportedException {
     Kernel kernel = pass.kernel;
     Register digit = code.b64("sub.s64", value.register(), kernel.constant(value.low()));
     if (value.isNull() != null) {
@@ -136,7 +137,7 @@ final class Aggregation {
     if (Program.isText(argument)) {
       throw new UnsupportedException("%s of texts", isLeast ? "MIN" : "MAX");
     }
-    Value value = pass.program.order(argument);
+    KernelValue value = pass.program.order(argument);
     long flipped = isLeast ? Long.MAX_VALUE : Long.MIN_VALUE;
     Register unsigned = code.b64("xor.b64", value.register(), flipped);
     int best = cells.add(Operation.MAX_UNSIGNED, unsigned, value.isNull());
@@ -159,7 +160,7 @@ final class Aggregation {
   }
 
   private Finish sumDoubles(Expression argument, boolean isAverage) throws UnsupportedException {
-    Value value = pass.program.number(argument);
+    KernelValue value = pass.program.number(argument);
     int sum = cells.add(Operation.SUM_DOUBLES, value.register(), value.isNull());
     int present = count(value.isNull());
     return (all, at, to) -> {
@@ -178,7 +179,7 @@ final class Aggregation {
    * values are summed separately.
    */
   private Finish sum(Expression argument, boolean isAverage) throws UnsupportedException {
-    Value value = pass.program.number(argument);
+    KernelValue value = pass.program.number(argument);
     BigInteger most =
         value.isEmpty()
             ? BigInteger.ZERO
@@ -266,7 +267,7 @@ final class Aggregation {
   private void writeKey(long key, ResultTableBuilder to) {
     long rest = key;
     for (int i = 0; i < digits.size(); i++) {
-      Value column = digits.get(i);
+      KernelValue column = digits.get(i);
       long radix = column.range() + (column.isNull() == null ? 1 : 2);
       long digit = Long.remainderUnsigned(rest, radix);
       rest = Long.divideUnsigned(rest, radix);

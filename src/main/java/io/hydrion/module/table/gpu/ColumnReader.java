@@ -2,9 +2,9 @@ package io.hydrion.module.table.gpu;
 
 import io.hydrion.module.table.encoding.Layout;
 import io.hydrion.module.table.encoding.Layout.Encoding;
-import io.hydrion.module.table.gpu.Code.Label;
-import io.hydrion.module.table.gpu.Code.Register;
-import io.hydrion.module.table.gpu.Code.Width;
+import io.hydrion.module.table.gpu.PtxCode.Label;
+import io.hydrion.module.table.gpu.PtxCode.Register;
+import io.hydrion.module.table.gpu.PtxCode.Width;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
@@ -28,7 +28,7 @@ final class ColumnReader {
   }
 
   private final TileLoop loop;
-  private final Code code;
+  private final PtxCode code;
   private final List<Layout> layouts;
   private final Register data;
   private final Register value;
@@ -109,12 +109,13 @@ final class ColumnReader {
     Register bit = code.b32("mul.lo.s32", code.b32("div.u32", loop.row, LANES), bits);
     Register address = code.address(lane, code.b32("shr.u32", bit, 6), 8 * LANES);
     Register shift = code.b32("and.b32", bit, 63);
-    Register offset = code.b64("shr.u64", code.b64("ld.global.nc.u64", Code.at(address, 0)), shift);
+    Register offset =
+        code.b64("shr.u64", code.b64("ld.global.nc.u64", PtxCode.at(address, 0)), shift);
     if (Long.SIZE % bits != 0) {
       code.ifTrue(
           code.predicate("setp.gt.u32", shift, Long.SIZE - bits),
           () -> {
-            Register next = code.b64("ld.global.nc.u64", Code.at(address, 8 * LANES));
+            Register next = code.b64("ld.global.nc.u64", PtxCode.at(address, 8 * LANES));
             Register rest = code.b64("shl.b64", next, code.b32("sub.s32", Long.SIZE, shift));
             code.emit("or.b64", offset, offset, rest);
           });
@@ -124,7 +125,7 @@ final class ColumnReader {
 
   /** Finds a thread's first run of a tile by binary search, and the later ones by moving on. */
   private void findRun() {
-    Code tile = loop.tile;
+    PtxCode tile = loop.tile;
     Register ends = more();
     Register runs =
         loop.number(

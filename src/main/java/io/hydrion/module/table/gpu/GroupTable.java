@@ -1,7 +1,7 @@
 package io.hydrion.module.table.gpu;
 
-import io.hydrion.module.table.gpu.Code.Label;
-import io.hydrion.module.table.gpu.Code.Register;
+import io.hydrion.module.table.gpu.PtxCode.Label;
+import io.hydrion.module.table.gpu.PtxCode.Register;
 
 /**
  * A hash table of groups on the device, with linear probing. An entry is a key, which is never 0,
@@ -33,20 +33,20 @@ final class GroupTable {
   }
 
   /** Emits the code that finds a key's entry or claims a new one, and returns its address. */
-  static Register claim(Kernel kernel, Code code, Register key, int width) {
+  static Register claim(Kernel kernel, PtxCode code, Register key, int width) {
     Label found = kernel.label();
     Label next = kernel.label();
     Register mask = kernel.argument("mask");
     Register slot = Keys.slot(kernel, code, key, mask);
     Label probe = code.here();
     Register entry = code.address(kernel.argument("entries"), slot, 8 * width);
-    Register there = code.b64("ld.volatile.global.u64", Code.at(entry, 0));
+    Register there = code.b64("ld.volatile.global.u64", PtxCode.at(entry, 0));
     code.jumpIf("eq.s64", there, key, found);
     code.jumpIf("ne.s64", there, 0, next);
-    code.emit("atom.global.cas.b64", there, Code.at(entry, 0), 0, key);
+    code.emit("atom.global.cas.b64", there, PtxCode.at(entry, 0), 0, key);
     code.jumpIf("eq.s64", there, key, found);
     code.jumpIf("ne.s64", there, 0, next);
-    Register index = code.b64("atom.global.add.u64", Code.at(kernel.argument("counter"), 0), 1);
+    Register index = code.b64("atom.global.add.u64", PtxCode.at(kernel.argument("counter"), 0), 1);
     code.emit("st.global.u64", code.element(kernel.argument("list"), index, 8), entry);
     code.jump(found);
     code.place(next);
@@ -100,18 +100,18 @@ final class GroupTable {
   /** Returns a kernel that copies the current entries into a new table, or else into records. */
   private Kernel copy(boolean isRehash) {
     Kernel kernel = new Kernel(isRehash ? "rehashGroups" : "gatherGroups");
-    Code code = kernel.start;
+    PtxCode code = kernel.start;
     kernel.forEachItem(
         1,
         i -> {
           Register from = code.b64("ld.global.nc.u64", code.element(kernel.constant(list), i, 8));
           Register to =
               isRehash
-                  ? claim(kernel, code, code.b64("ld.global.nc.u64", Code.at(from, 0)), width)
+                  ? claim(kernel, code, code.b64("ld.global.nc.u64", PtxCode.at(from, 0)), width)
                   : code.address(kernel.argument("records"), i, 8 * width);
           for (int word = isRehash ? 1 : 0; word < width; word++) {
-            Register value = code.b64("ld.global.nc.u64", Code.at(from, 8 * word));
-            code.emit("st.global.u64", Code.at(to, 8 * word), value);
+            Register value = code.b64("ld.global.nc.u64", PtxCode.at(from, 8 * word));
+            code.emit("st.global.u64", PtxCode.at(to, 8 * word), value);
           }
         });
     return kernel;

@@ -4,8 +4,8 @@ import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.Doubles;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
-import io.hydrion.module.table.gpu.Code.Label;
-import io.hydrion.module.table.gpu.Code.Register;
+import io.hydrion.module.table.gpu.PtxCode.Label;
+import io.hydrion.module.table.gpu.PtxCode.Register;
 import io.hydrion.module.table.plan.Plan.JoinKind;
 import java.util.ArrayList;
 import java.util.List;
@@ -133,8 +133,8 @@ final class JoinTable {
    *
    * @return the register with the matching row, in 32 bits
    */
-  Register probe(Pass pass, List<Value> key) {
-    Code code = pass.loop.body;
+  Register probe(Pass pass, List<KernelValue> key) {
+    PtxCode code = pass.loop.body;
     Label probed = pass.kernel.label();
     Register match = code.b32("mov.b32", 0);
     Register number = pack(pass, key, probed);
@@ -159,7 +159,7 @@ final class JoinTable {
     }
     if (matchesMax() > 1) {
       Label eachMatch = code.here();
-      Code next = pass.beginInnerLoop();
+      PtxCode next = pass.beginInnerLoop();
       next.emit("ld.global.nc.u32", match, next.element(pass.array(nextRows), match, 4));
       next.jumpIf("ne.s32", match, 0, eachMatch);
     }
@@ -167,11 +167,11 @@ final class JoinTable {
   }
 
   /** Emits the packing of a probe's key, and a jump for a key that no row can have. */
-  private Register pack(Pass pass, List<Value> key, Label missing) {
-    Code code = pass.loop.body;
+  private Register pack(Pass pass, List<KernelValue> key, Label missing) {
+    PtxCode code = pass.loop.body;
     List<Register> parts = new ArrayList<>();
     for (int i = 0; i < key.size(); i++) {
-      Value value = key.get(i);
+      KernelValue value = key.get(i);
       Digit digit = digits.get(i);
       if (value.isNull() != null) {
         code.when(value.isNull()).jump(missing);

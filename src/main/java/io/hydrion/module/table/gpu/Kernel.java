@@ -1,8 +1,8 @@
 package io.hydrion.module.table.gpu;
 
-import io.hydrion.module.table.gpu.Code.Label;
-import io.hydrion.module.table.gpu.Code.Register;
-import io.hydrion.module.table.gpu.Code.Width;
+import io.hydrion.module.table.gpu.PtxCode.Label;
+import io.hydrion.module.table.gpu.PtxCode.Register;
+import io.hydrion.module.table.gpu.PtxCode.Width;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -27,18 +27,18 @@ final class Kernel {
   private record Argument(int index, Register register) {}
 
   private final String name;
-  private final Code loads = new Code(this);
-  private final List<Code> sections = new ArrayList<>(List.of(loads));
+  private final PtxCode loads = new PtxCode(this);
+  private final List<PtxCode> sections = new ArrayList<>(List.of(loads));
   private final LongArrayList arguments = new LongArrayList();
   private final Map<String, Argument> named = new HashMap<>();
   private int symbols;
   private int sharedBytes;
 
   /** The code that each thread runs first. */
-  final Code start = sectionAfter(loads);
+  final PtxCode start = sectionAfter(loads);
 
   /** The thread's number within its block, in 32 bits. */
-  final Register thread = loads.b32("mov.u32", Code.THREAD);
+  final Register thread = loads.b32("mov.u32", PtxCode.THREAD);
 
   Kernel(String name) {
     this.name = name;
@@ -49,8 +49,8 @@ final class Kernel {
   }
 
   /** Inserts an empty section of code directly after another one. */
-  Code sectionAfter(Code before) {
-    Code section = new Code(this);
+  PtxCode sectionAfter(PtxCode before) {
+    PtxCode section = new PtxCode(this);
     sections.add(sections.indexOf(before) + 1, section);
     return section;
   }
@@ -66,7 +66,7 @@ final class Kernel {
   /** Returns a register that holds a value, which is passed as an argument. */
   Register constant(long value) {
     arguments.add(value);
-    return loads.b64("ld.param.u64", Code.at(Code.ARGUMENTS, 8 * (arguments.size() - 1)));
+    return loads.b64("ld.param.u64", PtxCode.at(PtxCode.ARGUMENTS, 8 * (arguments.size() - 1)));
   }
 
   /** Returns the register of an argument whose value is {@link #set} before a launch. */
@@ -91,7 +91,7 @@ final class Kernel {
   /** Gives each block shared memory of this size, and returns its address. */
   Register shared(int bytes) {
     sharedBytes = bytes;
-    return start.b64("mov.u64", Code.SHARED);
+    return start.b64("mov.u64", PtxCode.SHARED);
   }
 
   int sharedBytes() {
@@ -106,16 +106,16 @@ final class Kernel {
   void forEachItem(int threads, Consumer<Register> body) {
     int perBlock = Device.BLOCK / threads;
     Register inBlock = start.b64("cvt.u64.u32", start.b32("div.u32", thread, threads));
-    Register block = start.b32("mov.u32", Code.BLOCK);
+    Register block = start.b32("mov.u32", PtxCode.BLOCK);
     Register first = start.b64("mad.wide.u32", block, perBlock, inBlock);
-    Register step = start.b64("mul.wide.u32", start.b32("mov.u32", Code.BLOCKS), perBlock);
+    Register step = start.b64("mul.wide.u32", start.b32("mov.u32", PtxCode.BLOCKS), perBlock);
     start.loop(start.b64("add.s64", first, argument("from")), argument("to"), step, body);
   }
 
   /** Throws if the kernel has grown too large to be compiled quickly. */
   void checkSize() throws UnsupportedException {
     if (arguments.size() > ARGUMENTS_MAX
-        || sections.stream().mapToInt(Code::instructions).sum() > INSTRUCTIONS_MAX) {
+        || sections.stream().mapToInt(PtxCode::instructions).sum() > INSTRUCTIONS_MAX) {
       throw new UnsupportedException(
           "more than %d instructions or %d constants", INSTRUCTIONS_MAX, ARGUMENTS_MAX);
     }

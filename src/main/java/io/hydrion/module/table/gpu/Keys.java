@@ -1,6 +1,6 @@
 package io.hydrion.module.table.gpu;
 
-import io.hydrion.module.table.gpu.Code.Register;
+import io.hydrion.module.table.gpu.PtxCode.Register;
 import io.hydrion.util.SeededHash;
 
 /**
@@ -47,14 +47,14 @@ final class Keys {
   }
 
   /** Emits the same computation. The mask is the number of slots less one. */
-  static Register slot(Kernel kernel, Code code, Register key, Register mask) {
+  static Register slot(Kernel kernel, PtxCode code, Register key, Register mask) {
     Register hash = code.b64("mul.lo.s64", key, kernel.constant(SEED));
     Register mixed = code.b64("xor.b64", hash, code.b64("shr.u64", hash, 32));
     return code.b64("and.b64", code.b64("shr.u64", code.b64("mul.lo.s64", mixed, MIXER), 32), mask);
   }
 
   /** Emits the step to the next slot. */
-  static void advance(Code code, Register slot, Register mask) {
+  static void advance(PtxCode code, Register slot, Register mask) {
     code.emit("and.b64", slot, code.b64("add.s64", slot, 1), mask);
   }
 }

@@ -16,7 +16,7 @@ import io.hydrion.module.table.expression.Evaluator;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Input;
 import io.hydrion.module.table.expression.Rewriter;
-import io.hydrion.module.table.gpu.Code.Register;
+import io.hydrion.module.table.gpu.PtxCode.Register;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
@@ -181,9 +181,9 @@ final class Lookup {
   }
 
   /** Emits the code that reads an entry from the copy of {@link #entries} at an address. */
-  Value read(Code code, Register address, Register index) {
+  KernelValue read(PtxCode code, Register address, Register index) {
     Register entry = code.b64("ld.global.nc.u64", code.element(address, index, 8));
     Register isNull = isNullable ? code.predicate("setp.eq.s64", entry, NOTHING) : null;
-    return new Value(entry, isNull, least, most, texts);
+    return new KernelValue(entry, isNull, least, most, texts);
   }
 }

@@ -7,7 +7,7 @@ import io.hydrion.module.table.encoding.Layout;
 import io.hydrion.module.table.encoding.Longs;
 import io.hydrion.module.table.encoding.Packed;
 import io.hydrion.module.table.encoding.Packer;
-import io.hydrion.module.table.gpu.Code.Register;
+import io.hydrion.module.table.gpu.PtxCode.Register;
 import java.util.List;
 
 /**
@@ -33,13 +33,13 @@ record Packing(Launcher launcher, boolean isDelta, long start) {
 
   /** Emits the code that reads a value, or its difference from the one before it. */
   private Register numberToStore(Kernel kernel, Register values, Register index) {
-    Code code = kernel.start;
+    PtxCode code = kernel.start;
     Register address = code.address(values, index, 8);
-    Register number = code.b64("ld.global.nc.u64", Code.at(address, 0));
+    Register number = code.b64("ld.global.nc.u64", PtxCode.at(address, 0));
     if (isDelta) {
       Register before = code.b64("mov.b64", kernel.constant(start));
       code.when(code.predicate("setp.ne.s64", index, 0))
-          .emit("ld.global.nc.u64", before, Code.at(address, -8));
+          .emit("ld.global.nc.u64", before, PtxCode.at(address, -8));
       code.emit("sub.s64", number, number, before);
     }
     return number;
@@ -47,7 +47,7 @@ record Packing(Launcher launcher, boolean isDelta, long start) {
 
   private Kernel findBounds(long values, long bounds) {
     Kernel kernel = new Kernel("findBounds");
-    Code code = kernel.start;
+    PtxCode code = kernel.start;
     Register low = code.b64("mov.b64", Long.MAX_VALUE);
     Register high = code.b64("mov.b64", Long.MIN_VALUE);
     kernel.forEachItem(
@@ -58,15 +58,15 @@ record Packing(Launcher launcher, boolean isDelta, long start) {
           code.emit("max.s64", high, high, number);
         });
     Register address = kernel.constant(bounds);
-    code.emit("red.global.min.s64", Code.at(address, 0), low);
-    code.emit("red.global.max.s64", Code.at(address, 8), high);
+    code.emit("red.global.min.s64", PtxCode.at(address, 0), low);
+    code.emit("red.global.max.s64", PtxCode.at(address, 8), high);
     return kernel;
   }
 
   /** Each item is one lane of a block of {@link Packed}, whose words no other thread writes. */
   private Kernel packBits(long values, int size, long base, int bits, long words) {
     Kernel kernel = new Kernel("packBits");
-    Code code = kernel.start;
+    PtxCode code = kernel.start;
     Register from = kernel.constant(values);
     Register end = kernel.constant(size);
     Register low = kernel.constant(base);
@@ -88,7 +88,7 @@ record Packing(Launcher launcher, boolean isDelta, long start) {
             int shift = i * bits % Long.SIZE;
             code.emit("or.b64", word, word, code.b64("shl.b64", offset, shift));
             if (shift + bits >= Long.SIZE) {
-              code.emit("st.global.u64", Code.at(to, i * bits / Long.SIZE * LANES * 8), word);
+              code.emit("st.global.u64", PtxCode.at(to, i * bits / Long.SIZE * LANES * 8), word);
               // Unlike in Java, a shift by 64 bits gives 0.
               code.emit("shr.u64", word, offset, Long.SIZE - shift);
             }

@@ -5,8 +5,8 @@ import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Input;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.Rewriter;
-import io.hydrion.module.table.gpu.Code.Label;
-import io.hydrion.module.table.gpu.Code.Register;
+import io.hydrion.module.table.gpu.PtxCode.Label;
+import io.hydrion.module.table.gpu.PtxCode.Register;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -23,7 +23,7 @@ final class Pass implements Program.Sources {
   final Program program;
 
   private final Pipeline pipeline;
-  private final Map<Integer, Value> columns = new HashMap<>();
+  private final Map<Integer, KernelValue> columns = new HashMap<>();
 
   /** For each join, the register with the matching row of its build side. */
   private final List<Register> matches = new ArrayList<>();
@@ -48,7 +48,7 @@ final class Pass implements Program.Sources {
       switch (step) {
         case Pipeline.Condition condition -> filter(condition.expression());
         case Pipeline.Probe probe -> {
-          List<Value> key = new ArrayList<>();
+          List<KernelValue> key = new ArrayList<>();
           for (Expression part : probe.keys()) {
             key.add(program.order(part));
           }
@@ -61,7 +61,7 @@ final class Pass implements Program.Sources {
   private void filter(Expression condition) throws UnsupportedException {
     for (Expression term : Rewriter.terms(condition)) {
       if (!term.equals(Expressions.TRUE)) {
-        Value value = program.truth(term);
+        KernelValue value = program.truth(term);
         if (value.isNull() != null) {
           loop.body.when(value.isNull()).jump(rejected);
         }
@@ -80,8 +80,8 @@ final class Pass implements Program.Sources {
    *
    * @return the section that runs after that body, also for a rejected row
    */
-  Code beginInnerLoop() {
-    Code tail = kernel.sectionAfter(loop.body);
+  PtxCode beginInnerLoop() {
+    PtxCode tail = kernel.sectionAfter(loop.body);
     rejected = tail.here();
     return tail;
   }
@@ -98,25 +98,25 @@ final class Pass implements Program.Sources {
   }
 
   @Override
-  public Value read(Input column) throws UnsupportedException {
+  public KernelValue read(Input column) throws UnsupportedException {
     return pipeline.joinOf(column.column()) >= 0 ? lookUp(column) : read(column.column());
   }
 
-  private Value read(int column) throws UnsupportedException {
-    Value value = columns.get(column);
+  private KernelValue read(int column) throws UnsupportedException {
+    KernelValue value = columns.get(column);
     if (value == null) {
       ColumnSource source = pipeline.source(column);
       Register isNull =
           source.isNullable() ? loop.bit(group -> source.layouts().get(group).nulls()) : null;
       Register bits = ColumnReader.read(loop, source.layouts());
-      value = new Value(bits, isNull, source.low(), source.high(), null);
+      value = new KernelValue(bits, isNull, source.low(), source.high(), null);
       columns.put(column, value);
     }
     return value;
   }
 
   @Override
-  public Value lookUp(Expression e) throws UnsupportedException {
+  public KernelValue lookUp(Expression e) throws UnsupportedException {
     Lookup lookup = pipeline.lookup(e);
     int column = Rewriter.inputs(e).getInt(0);
     int join = pipeline.joinOf(column);
@@ -124,7 +124,7 @@ final class Pass implements Program.Sources {
     if (join >= 0) {
       index = matches.get(join);
     } else {
-      Value value = read(column);
+      KernelValue value = read(column);
       index = loop.body.b64("add.s64", value.register(), loop.number(lookup::offset));
       if (value.isNull() != null) {
         loop.body.when(value.isNull()).emit("mov.b64", index, 0);

@@ -1,6 +1,6 @@
 package io.hydrion.module.table.gpu;
 
-import io.hydrion.module.table.gpu.Code.Register;
+import io.hydrion.module.table.gpu.PtxCode.Register;
 
 /**
  * Replaces each 64-bit number of an array on the device by the sum of all up to it. Each thread
@@ -26,14 +26,14 @@ final class PrefixSum {
 
   private static Kernel kernel(boolean writesSums, long values, long size, long totals) {
     Kernel kernel = new Kernel(writesSums ? "writeSums" : "sumParts");
-    Code code = kernel.start;
+    PtxCode code = kernel.start;
     kernel.forEachItem(
         1,
         part -> {
           Register total = code.address(kernel.constant(totals), part, 8);
           Register sum = code.b64("mov.b64", kernel.argument("start"));
           if (writesSums) {
-            code.emit("add.s64", sum, sum, code.b64("ld.global.u64", Code.at(total, 0)));
+            code.emit("add.s64", sum, sum, code.b64("ld.global.u64", PtxCode.at(total, 0)));
           }
           Register first = code.b64("mul.lo.s64", part, PART);
           Register end =
@@ -50,7 +50,7 @@ final class PrefixSum {
                 }
               });
           if (!writesSums) {
-            code.emit("st.global.u64", Code.at(total, 8), sum);
+            code.emit("st.global.u64", PtxCode.at(total, 8), sum);
           }
         });
     return kernel;

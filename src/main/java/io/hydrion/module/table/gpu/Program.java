@@ -20,8 +20,8 @@ import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.module.table.expression.Expression.Not;
 import io.hydrion.module.table.expression.Expression.Or;
 import io.hydrion.module.table.expression.Function;
-import io.hydrion.module.table.gpu.Code.Register;
-import io.hydrion.module.table.gpu.Code.Width;
+import io.hydrion.module.table.gpu.PtxCode.Register;
+import io.hydrion.module.table.gpu.PtxCode.Width;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -42,19 +42,19 @@ final class Program {
   /** Emits the code that reads the current row's columns. */
   interface Sources {
     /** Reads a column of numbers. */
-    Value read(Input column) throws UnsupportedException;
+    KernelValue read(Input column) throws UnsupportedException;
 
     /** Reads an expression's result from a {@link Lookup}. */
-    Value lookUp(Expression e) throws UnsupportedException;
+    KernelValue lookUp(Expression e) throws UnsupportedException;
 
     /** Returns the address of a word that the kernel must raise above 0 if it divides by zero. */
     Register divisionFlag();
   }
 
   private final Kernel kernel;
-  private final Code code;
+  private final PtxCode code;
   private final Sources sources;
-  private final Map<Expression, Value> known = new HashMap<>();
+  private final Map<Expression, KernelValue> known = new HashMap<>();
 
   /** Within a CASE, the predicate for the rows that do not need the part being compiled. */
   private @Nullable Register isUnused;
@@ -62,31 +62,31 @@ final class Program {
   /** The number of checks for a zero divisor so far that leave out such rows. */
   private int partialChecks;
 
-  Program(Kernel kernel, Code code, Sources sources) {
+  Program(Kernel kernel, PtxCode code, Sources sources) {
     this.kernel = kernel;
     this.code = code;
     this.sources = sources;
   }
 
   /** Compiles an expression to 64 bits: an integer, a double or a string's code. */
-  Value number(Expression e) throws UnsupportedException {
-    Value value = compile(e);
+  KernelValue number(Expression e) throws UnsupportedException {
+    KernelValue value = compile(e);
     return value.register().width() == Width.PREDICATE
         ? value.in(code.b64("selp.b64", 1, 0, value.register()))
         : value;
   }
 
   /** Compiles a condition to a predicate. */
-  Value truth(Expression e) throws UnsupportedException {
-    Value value = compile(e);
+  KernelValue truth(Expression e) throws UnsupportedException {
+    KernelValue value = compile(e);
     return value.register().width() == Width.PREDICATE
         ? value
         : value.in(code.predicate("setp.ne.s64", value.register(), 0));
   }
 
   /** Compiles an expression, converting a floating-point result as {@link Doubles#order} does. */
-  Value order(Expression e) throws UnsupportedException {
-    Value value = number(e);
+  KernelValue order(Expression e) throws UnsupportedException {
+    KernelValue value = number(e);
     if (!e.type().isFloat()) {
       return value;
     }
@@ -101,8 +101,8 @@ final class Program {
     return kernel.start.b64("mov.b64", 0);
   }
 
-  private Value compile(Expression e) throws UnsupportedException {
-    Value value = known.get(e);
+  private KernelValue compile(Expression e) throws UnsupportedException {
+    KernelValue value = known.get(e);
     if (value == null) {
       int checks = partialChecks;
       value = readsTexts(e) ? sources.lookUp(e) : compute(e);
@@ -116,7 +116,7 @@ final class Program {
     return value;
   }
 
-  private Value compute(Expression e) throws UnsupportedException {
+  private KernelValue compute(Expression e) throws UnsupportedException {
     return switch (e) {
       case Input input -> sources.read(input);
       case Literal literal -> constant(literal);
@@ -124,10 +124,10 @@ final class Program {
       case And and -> junction(and.terms(), false);
       case Or or -> junction(or.terms(), true);
       case Not not -> {
-        Value value = truth(not.term());
-        yield Value.truth(not(value.register()), value.isNull());
+        KernelValue value = truth(not.term());
+        yield KernelValue.truth(not(value.register()), value.isNull());
       }
-      case IsNull isNull -> Value.truth(orFalse(compile(isNull.value()).isNull()), null);
+      case IsNull isNull -> KernelValue.truth(orFalse(compile(isNull.value()).isNull()), null);
       case In in ->
           junction(
               in.list().stream()
@@ -164,20 +164,21 @@ final class Program {
     return e.type().storage() == Type.Storage.BYTES;
   }
 
-  private Value constant(Literal literal) {
+  private KernelValue constant(Literal literal) {
     if (literal.value() == null) {
       Register isNull = kernel.start.predicate("mov.pred", 1);
-      return new Value(zero(), isNull, Long.MAX_VALUE, Long.MIN_VALUE, null);
+      return new KernelValue(zero(), isNull, Long.MAX_VALUE, Long.MIN_VALUE, null);
     }
     if (literal.value() instanceof Double number) {
       long order = Doubles.order(number);
-      return new Value(kernel.constant(Double.doubleToLongBits(number)), null, order, order, null);
+      return new KernelValue(
+          kernel.constant(Double.doubleToLongBits(number)), null, order, order, null);
     }
     return constant((long) literal.value());
   }
 
-  private Value constant(long number) {
-    return new Value(kernel.constant(number), null, number, number, null);
+  private KernelValue constant(long number) {
+    return new KernelValue(kernel.constant(number), null, number, number, null);
   }
 
   // ---- conditions
@@ -199,7 +200,7 @@ final class Program {
     return isNull == null ? predicate : code.predicate("and.pred", predicate, not(isNull));
   }
 
-  private Value compare(Compare c) throws UnsupportedException {
+  private KernelValue compare(Compare c) throws UnsupportedException {
     String test =
         switch (c.comparison()) {
           case EQUAL -> "eq";
@@ -215,35 +216,35 @@ final class Program {
         c.right() instanceof Literal constant
             && constant.value() instanceof Double number
             && !number.isNaN();
-    Value left = isDirect ? number(c.left()) : order(c.left());
-    Value right = isDirect ? number(c.right()) : order(c.right());
+    KernelValue left = isDirect ? number(c.left()) : order(c.left());
+    KernelValue right = isDirect ? number(c.right()) : order(c.right());
     String type = !isDirect ? ".s64" : c.comparison().holds(1) ? "u.f64" : ".f64";
-    return Value.truth(
+    return KernelValue.truth(
         code.predicate("setp." + test + type, left.register(), right.register()),
         either(left.isNull(), right.isNull()));
   }
 
   /** Compiles AND or OR. One term that is false for AND, or true for OR, outweighs any NULL. */
-  private Value junction(List<Expression> terms, boolean isOr) throws UnsupportedException {
+  private KernelValue junction(List<Expression> terms, boolean isOr) throws UnsupportedException {
     Register isDecided = null;
     Register anyNull = null;
     for (Expression term : terms) {
-      Value value = truth(term);
+      KernelValue value = truth(term);
       Register decides = isOr ? value.register() : not(value.register());
       isDecided = either(isDecided, surely(decides, value.isNull()));
       anyNull = either(anyNull, value.isNull());
     }
     Register decided = orFalse(isDecided);
-    return Value.truth(
+    return KernelValue.truth(
         isOr ? decided : not(decided), anyNull == null ? null : surely(anyNull, decided));
   }
 
-  private Value choose(Case choice) throws UnsupportedException {
+  private KernelValue choose(Case choice) throws UnsupportedException {
     Register outer = isUnused;
     List<Register> conditions = new ArrayList<>();
-    List<Value> values = new ArrayList<>();
+    List<KernelValue> values = new ArrayList<>();
     for (Branch branch : choice.branches()) {
-      Value condition = truth(branch.condition());
+      KernelValue condition = truth(branch.condition());
       Register holds = surely(condition.register(), condition.isNull());
       Register isDecided = isUnused;
       isUnused = either(isDecided, not(holds));
@@ -251,17 +252,17 @@ final class Program {
       values.add(number(branch.value()));
       isUnused = either(isDecided, holds);
     }
-    Value result = number(choice.otherwise());
+    KernelValue result = number(choice.otherwise());
     isUnused = outer;
     while (!values.isEmpty()) {
       Register isChosen = conditions.removeLast();
-      Value value = values.removeLast();
+      KernelValue value = values.removeLast();
       Register isNull =
           either(
               value.isNull() == null ? null : code.predicate("and.pred", value.isNull(), isChosen),
               result.isNull() == null ? null : surely(result.isNull(), isChosen));
       result =
-          new Value(
+          new KernelValue(
               code.b64("selp.b64", value.register(), result.register(), isChosen),
               isNull,
               Math.min(value.low(), result.low()),
@@ -273,7 +274,7 @@ final class Program {
 
   // ---- numbers
 
-  private Value cast(Cast cast) throws UnsupportedException {
+  private KernelValue cast(Cast cast) throws UnsupportedException {
     Type from = cast.value().type();
     Type to = cast.type();
     if (Casts.isWidening(from, to)) {
@@ -286,7 +287,7 @@ final class Program {
       return toDouble(number(cast.value()), Decimals.power(from.scale()));
     }
     if ((to.isInteger() || to.kind() == Kind.DECIMAL) && to.scale() >= from.scale()) {
-      Value value = number(cast.value());
+      KernelValue value = number(cast.value());
       return to.scale() == from.scale()
           ? checked(value, to)
           : integers(
@@ -295,7 +296,7 @@ final class Program {
     return sources.lookUp(cast);
   }
 
-  private Value toDouble(Value value, long unit) throws UnsupportedException {
+  private KernelValue toDouble(KernelValue value, long unit) throws UnsupportedException {
     Register bits = code.b64("cvt.rn.f64.s64", value.register());
     if (unit > 1) {
       code.emit("div.rn.f64", bits, bits, kernel.constant(Double.doubleToLongBits((double) unit)));
@@ -309,10 +310,10 @@ final class Program {
     }
     long low = Doubles.order((double) value.low() / (double) unit);
     long high = Doubles.order((double) value.high() / (double) unit);
-    return new Value(bits, value.isNull(), low, high, null);
+    return new KernelValue(bits, value.isNull(), low, high, null);
   }
 
-  private Value call(Call call) throws UnsupportedException {
+  private KernelValue call(Call call) throws UnsupportedException {
     Function function = call.function();
     List<Expression> arguments = call.arguments();
     boolean isFloat = call.type().isFloat();
@@ -321,8 +322,8 @@ final class Program {
         if (isFloat && (function == Function.QUOTIENT || function == Function.MODULO)) {
           yield sources.lookUp(call);
         }
-        Value left = number(arguments.get(0));
-        Value right = number(arguments.get(1));
+        KernelValue left = number(arguments.get(0));
+        KernelValue right = number(arguments.get(1));
         yield isFloat
             ? doubles(function, left, right)
             : integers(function, left, right, call.type());
@@ -330,17 +331,18 @@ final class Program {
       case NEGATE, ABS ->
           changeSign(function == Function.ABS, number(arguments.get(0)), call.type());
       case ROUND_EVEN -> {
-        Value value = number(arguments.getFirst());
-        yield Value.anyDouble(code.b64("cvt.rni.f64.f64", value.register()), value.isNull());
+        KernelValue value = number(arguments.getFirst());
+        yield KernelValue.anyDouble(code.b64("cvt.rni.f64.f64", value.register()), value.isNull());
       }
       default -> sources.lookUp(call);
     };
   }
 
-  private Value changeSign(boolean isAbs, Value value, Type type) throws UnsupportedException {
+  private KernelValue changeSign(boolean isAbs, KernelValue value, Type type)
+      throws UnsupportedException {
     String opcode = isAbs ? "abs" : "neg";
     if (type.isFloat()) {
-      return Value.anyDouble(code.b64(opcode + ".f64", value.register()), value.isNull());
+      return KernelValue.anyDouble(code.b64(opcode + ".f64", value.register()), value.isNull());
     }
     Register result = code.b64(opcode + ".s64", value.register());
     if (value.isEmpty()) {
@@ -351,11 +353,11 @@ final class Program {
     }
     long low = isAbs ? 0 : -value.high();
     long high = isAbs ? Math.max(-value.low(), value.high()) : -value.low();
-    return checked(new Value(result, value.isNull(), low, high, null), type);
+    return checked(new KernelValue(result, value.isNull(), low, high, null), type);
   }
 
   /** The suffix "rn" keeps the driver from fusing operations, which would round differently. */
-  private Value doubles(Function function, Value left, Value right) {
+  private KernelValue doubles(Function function, KernelValue left, KernelValue right) {
     Register isNull = either(left.isNull(), right.isNull());
     String opcode =
         switch (function) {
@@ -367,20 +369,20 @@ final class Program {
     if (function == Function.CHECKED_DIVIDE && mayBeZero(right)) {
       flagIf(code.predicate("setp.eq.f64", right.register(), zero()), isNull);
     }
-    return Value.anyDouble(code.b64(opcode, left.register(), right.register()), isNull);
+    return KernelValue.anyDouble(code.b64(opcode, left.register(), right.register()), isNull);
   }
 
   private void flagIf(Register isZero, @Nullable Register isNull) {
     partialChecks += isUnused == null ? 0 : 1;
     code.when(surely(isZero, either(isNull, isUnused)))
-        .emit("red.global.max.u64", Code.at(sources.divisionFlag(), 0), 1);
+        .emit("red.global.max.u64", PtxCode.at(sources.divisionFlag(), 0), 1);
   }
 
-  private static boolean mayBeZero(Value value) {
+  private static boolean mayBeZero(KernelValue value) {
     return value.low() <= 0 && value.high() >= 0;
   }
 
-  private Value integers(Function function, Value left, Value right, Type type)
+  private KernelValue integers(Function function, KernelValue left, KernelValue right, Type type)
       throws UnsupportedException {
     if (left.isEmpty() || right.isEmpty()) {
       return left.isEmpty() ? left : right;
@@ -400,7 +402,8 @@ final class Program {
   }
 
   /** Emits an operation whose extremes are at the bounds of its operands. */
-  private Value monotonic(String opcode, LongBinaryOperator exact, Value left, Value right) {
+  private KernelValue monotonic(
+      String opcode, LongBinaryOperator exact, KernelValue left, KernelValue right) {
     var results =
         LongStream.of(
                 exact.applyAsLong(left.low(), right.low()),
@@ -408,7 +411,7 @@ final class Program {
                 exact.applyAsLong(left.high(), right.low()),
                 exact.applyAsLong(left.high(), right.high()))
             .summaryStatistics();
-    return new Value(
+    return new KernelValue(
         code.b64(opcode, left.register(), right.register()),
         either(left.isNull(), right.isNull()),
         results.getMin(),
@@ -417,7 +420,7 @@ final class Program {
   }
 
   /** Emits a division that truncates, or its remainder, which has the sign of the dividend. */
-  private Value divide(boolean isRemainder, Value left, Value right) {
+  private KernelValue divide(boolean isRemainder, KernelValue left, KernelValue right) {
     Register isNull = either(left.isNull(), right.isNull());
     Register isZero = null;
     if (mayBeZero(right)) {
@@ -445,10 +448,10 @@ final class Program {
       // The query will be given up, but until then the result must stay within its bounds.
       code.when(isZero).emit("mov.b64", result, 0);
     }
-    return new Value(result, isNull, low, high, null);
+    return new KernelValue(result, isNull, low, high, null);
   }
 
-  private static Value checked(Value value, Type type) throws UnsupportedException {
+  private static KernelValue checked(KernelValue value, Type type) throws UnsupportedException {
     if (!value.isEmpty() && !(type.holds(value.low()) && type.holds(value.high()))) {
       throw outOfRange(type);
     }

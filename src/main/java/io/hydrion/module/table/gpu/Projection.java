@@ -5,7 +5,7 @@ import io.hydrion.module.table.cpu.Result;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.StringTable;
 import io.hydrion.module.table.expression.Expression;
-import io.hydrion.module.table.gpu.Code.Register;
+import io.hydrion.module.table.gpu.PtxCode.Register;
 import io.hydrion.module.table.plan.Plan;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,7 +25,7 @@ final class Projection {
 
   private final Plan plan;
   private final Pass pass;
-  private final List<Value> values = new ArrayList<>();
+  private final List<KernelValue> values = new ArrayList<>();
   private final int rowBits;
 
   Projection(Plan plan, Pipeline pipeline) throws UnsupportedException {
@@ -35,11 +35,11 @@ final class Projection {
     }
     rowBits = pipeline.rowBits();
     pass = new Pass("projectRows", pipeline);
-    Code code = pass.loop.body;
+    PtxCode code = pass.loop.body;
     Register flags = code.b64("mov.b64", 0);
     List<Register> words = new ArrayList<>(List.of(pass.rowNumber(), flags));
     for (Expression column : plan.columns()) {
-      Value value = pass.program.number(pipeline.resolve(column));
+      KernelValue value = pass.program.number(pipeline.resolve(column));
       if (value.isNull() != null) {
         code.when(value.isNull()).emit("or.b64", flags, flags, 1L << values.size());
       }

@@ -1,6 +1,6 @@
 package io.hydrion.module.table.gpu;
 
-import io.hydrion.module.table.gpu.Code.Register;
+import io.hydrion.module.table.gpu.PtxCode.Register;
 import java.util.function.BiConsumer;
 
 /**
@@ -15,7 +15,7 @@ final class RadixSort {
   private static final int ALL_LANES = -1;
 
   private final Kernel kernel;
-  private final Code code;
+  private final PtxCode code;
   private final int width;
   private final Register lane;
 
@@ -85,13 +85,15 @@ final class RadixSort {
               part,
               (counter, position) ->
                   code.emit(
-                      "st.global.u64", Code.at(position, 8), code.b64("ld.shared.u32", counter)));
+                      "st.global.u64",
+                      PtxCode.at(position, 8),
+                      code.b64("ld.shared.u32", counter)));
         });
     return kernel;
   }
 
   private Kernel move() {
-    Register lowerLanes = code.b32("mov.u32", Code.LOWER_LANES);
+    Register lowerLanes = code.b32("mov.u32", PtxCode.LOWER_LANES);
     kernel.forEachItem(
         Device.WARP,
         part -> {
@@ -101,7 +103,7 @@ final class RadixSort {
                   code.emit(
                       "st.shared.u32",
                       counter,
-                      code.b32("ld.global.nc.u32", Code.at(position, 0))));
+                      code.b32("ld.global.nc.u32", PtxCode.at(position, 0))));
           Register end = end(part);
           code.loop(
               code.b64("mul.lo.s64", part, PART),
@@ -132,8 +134,8 @@ final class RadixSort {
           Register to =
               code.address(kernel.argument("target"), code.b32("add.s32", first, rank), 8 * width);
           for (int i = 0; i < width; i++) {
-            Register word = code.b64("ld.global.nc.u64", Code.at(from, 8 * i));
-            code.emit("st.global.u64", Code.at(to, 8 * i), word);
+            Register word = code.b64("ld.global.nc.u64", PtxCode.at(from, 8 * i));
+            code.emit("st.global.u64", PtxCode.at(to, 8 * i), word);
           }
         });
     code.emit("bar.warp.sync", ALL_LANES);

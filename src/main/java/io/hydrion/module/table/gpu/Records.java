@@ -1,6 +1,6 @@
 package io.hydrion.module.table.gpu;
 
-import io.hydrion.module.table.gpu.Code.Register;
+import io.hydrion.module.table.gpu.PtxCode.Register;
 import java.util.List;
 
 /**
@@ -17,14 +17,14 @@ record Records(long address, int width, long size) {
   }
 
   /** Emits the code that appends a record. Records beyond the capacity are only counted. */
-  static void append(Kernel kernel, Code code, List<Register> words) {
-    Register index = code.b64("atom.global.add.u64", Code.at(kernel.argument("count"), 0), 1);
+  static void append(Kernel kernel, PtxCode code, List<Register> words) {
+    Register index = code.b64("atom.global.add.u64", PtxCode.at(kernel.argument("count"), 0), 1);
     code.ifTrue(
         code.predicate("setp.lt.s64", index, kernel.argument("capacity")),
         () -> {
           Register record = code.address(kernel.argument("records"), index, 8 * words.size());
           for (int i = 0; i < words.size(); i++) {
-            code.emit("st.global.u64", Code.at(record, 8 * i), words.get(i));
+            code.emit("st.global.u64", PtxCode.at(record, 8 * i), words.get(i));
           }
         });
   }

@@ -287,9 +287,10 @@ public final class SelfTest {
   /** Checks that a table keeps its groups when it grows, as it does between launches. */
   private boolean growth(Plan input) throws DeviceException, UnsupportedException {
     Pass pass = new Pass("claimKeys", pipeline(input));
-    Code code = pass.loop.body;
-    Code.Register key = pass.program.number(call(ADD, input.column("some"), literal(1))).register();
-    code.emit("red.global.add.u64", Code.at(GroupTable.claim(pass.kernel, code, key, 2), 8), 1);
+    PtxCode code = pass.loop.body;
+    PtxCode.Register key =
+        pass.program.number(call(ADD, input.column("some"), literal(1))).register();
+    code.emit("red.global.add.u64", PtxCode.at(GroupTable.claim(pass.kernel, code, key, 2), 8), 1);
     GroupTable table = new GroupTable(launcher, 2);
     table.reserve(Scratch.ROWS, pass.kernel);
     pass.run(launcher);

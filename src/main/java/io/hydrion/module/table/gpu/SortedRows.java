@@ -6,7 +6,7 @@ import io.hydrion.module.table.Table;
 import io.hydrion.module.table.TableSnapshot;
 import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
-import io.hydrion.module.table.gpu.Code.Register;
+import io.hydrion.module.table.gpu.PtxCode.Register;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.plan.Plan.Sort;
@@ -65,7 +65,7 @@ final class SortedRows {
   private final class KeyPass {
     final Pass pass;
     final Kernel kernel;
-    final Code code;
+    final PtxCode code;
     final List<Register> key = new ArrayList<>();
 
     /** The number of bits in use, for each word of the key. */
@@ -81,7 +81,7 @@ final class SortedRows {
         if (Program.isText(by.value())) {
           throw new UnsupportedException("sorting by a text");
         }
-        Value value = pass.program.order(pipeline.resolve(by.value()));
+        KernelValue value = pass.program.order(pipeline.resolve(by.value()));
         Register distance =
             by.descending()
                 ? code.b64("sub.s64", kernel.constant(value.high()), value.register())
@@ -132,7 +132,7 @@ final class SortedRows {
         code.when(isBetter).emit("mov.b64", best.get(i), key.get(i));
       }
       // No row's number has all bits set, so such a word means that the thread has had no row.
-      Code end = pass.loop.end;
+      PtxCode end = pass.loop.end;
       end.ifTrue(
           end.predicate("setp.ne.s64", best.getFirst(), -1),
           () -> Records.append(kernel, end, best));

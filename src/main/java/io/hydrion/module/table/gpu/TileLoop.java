@@ -1,8 +1,8 @@
 package io.hydrion.module.table.gpu;
 
 import io.hydrion.module.table.data.Scratch;
-import io.hydrion.module.table.gpu.Code.Label;
-import io.hydrion.module.table.gpu.Code.Register;
+import io.hydrion.module.table.gpu.PtxCode.Label;
+import io.hydrion.module.table.gpu.PtxCode.Register;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.IdentityHashMap;
@@ -27,13 +27,13 @@ final class TileLoop {
   final Kernel kernel;
 
   /** The code that a thread runs before its first row of each tile. */
-  final Code tile;
+  final PtxCode tile;
 
   /** The code that runs for each row. */
-  final Code body;
+  final PtxCode body;
 
   /** The code that a thread runs after its last row. */
-  final Code end;
+  final PtxCode end;
 
   /** The index of the current row in its row group, in 32 bits. */
   final Register row;
@@ -51,7 +51,7 @@ final class TileLoop {
   TileLoop(String name, int[] sizes) {
     this.sizes = sizes;
     kernel = new Kernel(name);
-    Code head = kernel.sectionAfter(kernel.start);
+    PtxCode head = kernel.sectionAfter(kernel.start);
     tile = kernel.sectionAfter(head);
     body = kernel.sectionAfter(tile);
     end = kernel.sectionAfter(body);
@@ -62,8 +62,8 @@ final class TileLoop {
     Register tiles = head.b32("cvt.u32.u64", kernel.argument("tiles"));
     Register to = head.b32("cvt.u32.u64", kernel.argument("to"));
     Register from = head.b32("cvt.u32.u64", kernel.argument("from"));
-    Register blocks = head.b32("mov.u32", Code.BLOCKS);
-    Register number = head.b32("add.s32", from, head.b32("mov.u32", Code.BLOCK));
+    Register blocks = head.b32("mov.u32", PtxCode.BLOCKS);
+    Register number = head.b32("add.s32", from, head.b32("mov.u32", PtxCode.BLOCK));
     Label eachTile = head.here();
     head.jumpIf("ge.u32", number, to, done);
     Register group = head.b64("cvt.u64.u32", head.b32("div.u32", number, tiles));
@@ -71,7 +71,7 @@ final class TileLoop {
         head.b64("mad.lo.s64", group, kernel.argument("stride"), kernel.argument("descriptors"));
     Register first = head.b32("mul.lo.s32", head.b32("rem.u32", number, tiles), Scratch.ROWS);
     fields.add(i -> (long) sizes[i]);
-    Register size = head.b32("ld.global.nc.u32", Code.at(descriptor, 0));
+    Register size = head.b32("ld.global.nc.u32", PtxCode.at(descriptor, 0));
     Register last = head.b32("min.u32", size, head.b32("add.s32", first, Scratch.ROWS));
     row = head.b32("add.s32", first, kernel.thread);
     head.jumpIf("ge.u32", row, last, nextTile);
@@ -98,7 +98,7 @@ final class TileLoop {
 
   private Register field(IntFunction<Object> ofGroup) {
     fields.add(ofGroup);
-    return tile.b64("ld.global.nc.u64", Code.at(descriptor, 8 * (fields.size() - 1)));
+    return tile.b64("ld.global.nc.u64", PtxCode.at(descriptor, 8 * (fields.size() - 1)));
   }
 
   /** Returns a predicate with the current row's bit of a bitmap. An empty bitmap has no bit set. */

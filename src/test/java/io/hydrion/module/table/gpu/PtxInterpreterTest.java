@@ -3,7 +3,7 @@ package io.hydrion.module.table.gpu;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.hydrion.module.table.gpu.Code.Register;
+import io.hydrion.module.table.gpu.PtxCode.Register;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
@@ -17,7 +17,7 @@ class PtxInterpreterTest {
   private static final String SOUND = "no finding";
 
   private interface Body {
-    void emit(Kernel kernel, Code code, Register array);
+    void emit(Kernel kernel, PtxCode code, Register array);
   }
 
   private final long[] words = new long[WORDS];
@@ -46,10 +46,10 @@ class PtxInterpreterTest {
   }
 
   private static Object ownWord(Kernel kernel, Register array, int offset) {
-    Code code = kernel.start;
-    Register block = code.b32("mov.u32", Code.BLOCK);
+    PtxCode code = kernel.start;
+    Register block = code.b32("mov.u32", PtxCode.BLOCK);
     Register index = code.b32("mad.lo.s32", block, Device.BLOCK, kernel.thread);
-    return Code.at(code.address(array, index, 8), offset);
+    return PtxCode.at(code.address(array, index, 8), offset);
   }
 
   @Test
@@ -59,11 +59,12 @@ class PtxInterpreterTest {
             code.ifTrue(
                 code.predicate("setp.eq.s32", kernel.thread, 0),
                 () -> {
-                  Register old = code.b64("ld.global.u64", Code.at(array, 0));
-                  code.emit("st.global.u64", Code.at(array, 0), code.b64("add.s64", old, 1));
+                  Register old = code.b64("ld.global.u64", PtxCode.at(array, 0));
+                  code.emit("st.global.u64", PtxCode.at(array, 0), code.b64("add.s64", old, 1));
                 });
     assertThat(run(plain)).startsWith("planted: a race");
-    assertThat(run((kernel, code, array) -> code.emit("red.global.add.u64", Code.at(array, 0), 1)))
+    assertThat(
+            run((kernel, code, array) -> code.emit("red.global.add.u64", PtxCode.at(array, 0), 1)))
         .isEqualTo(SOUND);
     assertThat(words[0]).isEqualTo(WORDS);
   }
@@ -72,7 +73,7 @@ class PtxInterpreterTest {
   void writeToWhatIsReadAsConstant_isFound() throws DeviceException {
     Body body =
         (kernel, code, array) -> {
-          Register first = code.b64("ld.global.nc.u64", Code.at(array, 0));
+          Register first = code.b64("ld.global.nc.u64", PtxCode.at(array, 0));
           code.emit("st.global.u64", ownWord(kernel, array, 0), first);
         };
     assertThat(run(body)).contains("read as constant");
@@ -120,19 +121,21 @@ class PtxInterpreterTest {
     assertThat(run(load(0))).isEqualTo(SOUND);
     assertThat(run(load(8))).contains("out of bounds", "ld.global.u64");
     assertThat(run(load(-8))).contains("out of bounds");
-    assertThat(run((kernel, code, array) -> code.b64("ld.global.u64", Code.at(array, 4))))
+    assertThat(run((kernel, code, array) -> code.b64("ld.global.u64", PtxCode.at(array, 4))))
         .contains("misaligned");
     assertThat(
             run(
                 (kernel, code, array) ->
-                    code.emit("st.shared.u32", Code.at(kernel.shared(4), 4), 0)))
+                    code.emit("st.shared.u32", PtxCode.at(kernel.shared(4), 4), 0)))
         .contains("out of bounds");
   }
 
   @Test
   void readOfUnwrittenMemory_isFound() throws DeviceException {
     assertThat(
-            run((kernel, code, array) -> code.b32("ld.shared.u32", Code.at(kernel.shared(4), 0))))
+            run(
+                (kernel, code, array) ->
+                    code.b32("ld.shared.u32", PtxCode.at(kernel.shared(4), 0))))
         .contains("never written");
   }
 
@@ -143,7 +146,7 @@ class PtxInterpreterTest {
       CudaDriver.set("seed", seed);
       run(
           (kernel, code, array) -> {
-            Register turn = code.b64("atom.global.add.u64", Code.at(array, 0), 1);
+            Register turn = code.b64("atom.global.add.u64", PtxCode.at(array, 0), 1);
             code.emit("red.global.add.u64", ownWord(kernel, array, 0), turn);
           });
       orders.add(words.clone());

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * <p>An operand is a register, an address, a label, a built-in symbol or an integer, and never a
  * string. So no name or text of a query can become code.
  */
-final class Code {
+final class PtxCode {
   /** The kinds of registers. Both integers and floating-point numbers are kept as bits. */
   enum Width {
     PREDICATE("%p"),
@@ -42,7 +42,7 @@ final class Code {
   private final StringBuilder text = new StringBuilder();
   private int instructions;
 
-  Code(Kernel kernel) {
+  PtxCode(Kernel kernel) {
     this.kernel = kernel;
   }
 
@@ -105,13 +105,13 @@ final class Code {
   }
 
   /** Makes the next instruction run only where a predicate is true. */
-  Code when(Register predicate) {
+  PtxCode when(Register predicate) {
     text.append("  @").append(format(predicate));
     return this;
   }
 
   /** Makes the next instruction run only where a predicate is false; null is always false. */
-  Code unless(@Nullable Register predicate) {
+  PtxCode unless(@Nullable Register predicate) {
     if (predicate != null) {
       text.append("  @!").append(format(predicate));
     }

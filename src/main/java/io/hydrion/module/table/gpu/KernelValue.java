@@ -2,7 +2,7 @@ package io.hydrion.module.table.gpu;
 
 import io.hydrion.module.table.data.Doubles;
 import io.hydrion.module.table.data.StringTable;
-import io.hydrion.module.table.gpu.Code.Register;
+import io.hydrion.module.table.gpu.PtxCode.Register;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,18 +15,18 @@ import org.jspecify.annotations.Nullable;
  *     {@link Doubles#order order}
  * @param texts the dictionary for string codes
  */
-record Value(
+record KernelValue(
     Register register,
     @Nullable Register isNull,
     long low,
     long high,
     @Nullable StringTable texts) {
-  static Value truth(Register predicate, @Nullable Register isNull) {
-    return new Value(predicate, isNull, 0, 1, null);
+  static KernelValue truth(Register predicate, @Nullable Register isNull) {
+    return new KernelValue(predicate, isNull, 0, 1, null);
   }
 
-  static Value anyDouble(Register bits, @Nullable Register isNull) {
-    return new Value(
+  static KernelValue anyDouble(Register bits, @Nullable Register isNull) {
+    return new KernelValue(
         bits, isNull, Doubles.order(Double.NEGATIVE_INFINITY), Doubles.order(Double.NaN), null);
   }
 
@@ -41,7 +41,7 @@ record Value(
   }
 
   /** Returns the same value in another form. */
-  Value in(Register other) {
-    return new Value(other, isNull, low, high, texts);
+  KernelValue in(Register other) {
+    return new KernelValue(other, isNull, low, high, texts);
   }
 }
