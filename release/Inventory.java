@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 
 // Copies the jars that Maven's SBOM lists from the build's folder into the archive's.
-// Writes their notices, and the SBOM with the Java runtime and CUB added.
+// Writes their notices, and the SBOM with the Java runtime added.
 
 final Pattern legal =
     Pattern.compile("(?i)(.*/)?[^/]*(LICEN[CS]E|NOTICE|COPYING)[^/]*(?<!\\.class)");
