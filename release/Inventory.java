@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 
 // Copies the jars that Maven's SBOM lists from the build's folder into the archive's.
-// Writes their notices, and the SBOM with the Java runtime and CUB added.
+// Writes their notices, and the SBOM with the Java runtime added.
 
 final Pattern legal =
     Pattern.compile("(?i)(.*/)?[^/]*(LICEN[CS]E|NOTICE|COPYING)[^/]*(?<!\\.class)");
@@ -49,11 +49,6 @@ void main(String[] folders) throws IOException {
       "OpenJDK",
       Runtime.version().toString(),
       "GPL-2.0-only WITH Classpath-exception-2.0");
-  Path cub = to.resolve("gpu/CUB-LICENSE");
-  if (Files.exists(cub)) {
-    add(components, "library", "CUB", "", "BSD-3-Clause");
-    texts.put(Files.readString(cub).strip(), List.of("CUB, in gpu/kernels.fatbin"));
-  }
   json.writerWithDefaultPrettyPrinter().writeValue(to.resolve("sbom.cdx.json").toFile(), sbom);
 
   StringBuilder notices =
