@@ -25,8 +25,22 @@ SELECT n % (id - 1) FROM t -- refused
 SELECT sqrt(-1) -- refused
 SELECT ln(0) -- refused
 SELECT '1.7'::int -- refused
+SELECT nullif(id, 1.0) / 4, nullif(id, 2.5::float8) / 4, nullif(id, n) / 4, nullif(p, f)::text, CASE WHEN id = 1.0 THEN NULL ELSE id END / 4 FROM t
+SELECT nullif(id, 1.0) / 4, count(*), 7 / nullif(sum(id), 0.0) FROM t GROUP BY nullif(id, 1.0)
+SELECT id / 2., id / '2', '7' / id, p * '0.125', r + '0.1', f / '2', coalesce(p, '0.125'), CASE WHEN id = 1 THEN p ELSE '1.234' END FROM t
+SELECT sum(r)::text, sum(r * id)::text, max(greatest(r, 0.15))::text, trunc(0.29 / 1, 2), ' 1.50 '::numeric::text FROM t
+SELECT (sum(r) OVER (ORDER BY id))::text FROM t
+CREATE VIEW sums AS SELECT sum(n) AS total, max(extract(year FROM day)) AS latest, sum(id) AS ids FROM t
+CREATE TABLE saved AS SELECT round(id, 0) AS whole, extract(year FROM day) AS y FROM t
+SELECT total / 7, latest / 100, ids / 2, whole / 3, y / 100 FROM sums, saved
+DROP VIEW sums
+DROP TABLE saved
+SELECT 1 UNION SELECT '01' -- refused
+SELECT id / 2 FROM t JOIN (SELECT 1.0 AS id) one USING (id) -- refused
 
 -- Names
+WITH "T" AS (SELECT 1 AS id) SELECT id FROM t -- refused
+WITH "Own" AS (SELECT 1 AS id), Other AS (SELECT 2 AS n) SELECT * FROM "Own", OTHER
 SELECT count(*), 1 AS Time, 2 AS "Time", 3 Total, count(*), max(ID)::text, 1 + 1, true, NULL, 'a', 'a'::text, 1::bigint, CAST(1 AS double precision) FROM t
 SELECT id, id, t.id, *, CASE WHEN true THEN 1 END, CASE WHEN true THEN 1 ELSE id END, (id), -id, trim(s), trim(LEADING FROM s), ceiling(f), coalesce(id, 0) FROM t
 SELECT * FROM t a JOIN t b ON a.id = b.id, (SELECT count(*), count(*) FROM t) c
@@ -45,6 +59,11 @@ SELECT regexp_replace('abc', 'a|ab', 'X'), regexp_replace('abc', 'b*', 'X', 'g')
 SELECT '{"$": 1, "0": 2}'::json ->> '$', '[5]'::json ->> '0', '{"0": 2}'::json ->> 0, '[5]'::json ->> 0
 SELECT md5(b), concat(b), length(b) FROM t
 SELECT '{"a": 1, "b": [1], "a": {"c": 2, "c": "x"}, "d": 3}'::json -> 'a' ->> 'c'
+SELECT regexp_replace('abc', 'b', '[\&]')
+SELECT regexp_replace('abc', 'b', '\0') -- refused
+SELECT '{"a": 1e2}'::jsonb -> 'a' -- refused
+SELECT substring(b FROM 1) FROM t -- refused
+SELECT N'a ' = 'a' -- refused
 SELECT regexp_matches('abc', 'b') -- refused
 SELECT 'a'::char(3) = 'a  ' -- refused
 SELECT 'a' || chr(0) -- refused
@@ -64,6 +83,10 @@ SELECT current_date = now()::date, localtimestamp = now()::timestamp, current_ti
 SELECT * FROM generate_series(DATE '2026-03-27', DATE '2026-03-31', INTERVAL '1 day') d, generate_series(TIMESTAMPTZ '2026-03-29 00:00', TIMESTAMPTZ '2026-03-29 04:00', INTERVAL '1 hour') h
 SELECT day FROM t UNION ALL SELECT tz FROM t UNION ALL SELECT ts FROM t
 SELECT tz AT TIME ZONE 'CET' FROM t -- refused
+SELECT to_char(day, 'HH24:MI'), to_char(day, ''), to_timestamp(1.0000005), to_timestamp(1792895400.0000015), ts + INTERVAL '1 2:00' DAY TO MINUTE FROM t
+SELECT to_char(day, 'Yyyy') FROM t -- refused
+SELECT to_date('02', 'MM') -- refused
+SELECT ts + INTERVAL '-1 2:00' DAY TO MINUTE FROM t -- refused
 
 -- Catalogs
 SELECT u.* FROM pg_namespace, unnest('{1,2}'::int[], '{a}'::text[]) WITH ORDINALITY u(a, b, n) WHERE nspname = 'public'
@@ -80,6 +103,8 @@ SET TIME ZONE INTERVAL '+05:30' HOUR TO MINUTE
 SELECT t.tz::text, v.* FROM t JOIN v USING (id)
 DROP VIEW v
 SELECT current_setting('TimeZone')
+SET TIME ZONE 'Europe/Berlin'
+SELECT * FROM generate_series(TIMESTAMPTZ '2026-03-28 02:30', TIMESTAMPTZ '2026-03-31', INTERVAL '1 day') -- refused
 SET TimeZone = 'GMT-09:00'
 SELECT tz::text FROM t
 SELECT set_config('timezone', 'europe/rome', true), set_config('application_name', 'x', false) AS name

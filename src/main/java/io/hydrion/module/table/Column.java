@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param id stays the same when the column is renamed or retyped, and is never reused
  * @param hasDictionary whether its strings get a dictionary even where they rarely repeat
+ * @param maxLength the most characters that a new value of a TEXT may have, or 0 for any number
  * @param added the first version of the schema that has it
  * @param initial the value for rows that predate the column, as returned by {@code Vector.get}
  * @param retyped the types it had before, the oldest first
@@ -20,6 +21,7 @@ public record Column(
     Type type,
     boolean nullable,
     boolean hasDictionary,
+    int maxLength,
     int added,
     @Nullable Object initial,
     List<Retyped> retyped) {
@@ -28,7 +30,8 @@ public record Column(
    * UTF-8, so it cannot clash with a real column.
    */
   public static final Column ROW_NUMBER =
-      new Column(-1, "" + Character.MAX_HIGH_SURROGATE, Type.I64, false, false, 1, null, List.of());
+      new Column(
+          -1, "" + Character.MAX_HIGH_SURROGATE, Type.I64, false, false, 0, 1, null, List.of());
 
   /** The type that a column had before schema version {@code until}. */
   public record Retyped(int until, Type type) {}
@@ -45,6 +48,7 @@ public record Column(
         && type.equals(c.type)
         && nullable == c.nullable
         && hasDictionary == c.hasDictionary
+        && maxLength == c.maxLength
         && added == c.added
         && Objects.deepEquals(initial, c.initial)
         && retyped.equals(c.retyped);

@@ -99,6 +99,18 @@ public final class Rows {
         }
       }
       checkRange(column, values);
+      checkLength(column, values);
+    }
+  }
+
+  private static void checkLength(Column column, Vector values) {
+    StringPool pool = values.pool();
+    for (int i = 0; column.maxLength() > 0 && i < pool.size(); i++) {
+      if (Utf8.length(pool.bytes(), pool.start(i), pool.length(i)) > column.maxLength()) {
+        throw SqlState.STRING_DATA_RIGHT_TRUNCATION.error(
+            "a value in column '%s' has more than %d characters",
+            column.name(), column.maxLength());
+      }
     }
   }
 

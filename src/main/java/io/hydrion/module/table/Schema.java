@@ -63,8 +63,14 @@ public record Schema(int version, int nextId, List<Column> columns) {
     }
 
     public Builder add(String name, Type type, boolean nullable, boolean hasDictionary) {
+      return add(name, type, nullable, hasDictionary, 0);
+    }
+
+    public Builder add(
+        String name, Type type, boolean nullable, boolean hasDictionary, int maxLength) {
       columns.add(
-          new Column(columns.size(), name, type, nullable, hasDictionary, 1, null, List.of()));
+          new Column(
+              columns.size(), name, type, nullable, hasDictionary, maxLength, 1, null, List.of()));
       return this;
     }
 
@@ -97,7 +103,7 @@ public record Schema(int version, int nextId, List<Column> columns) {
       throw TableException.invalid("column '%s' needs a value for the rows that are there", name);
     }
     List<Column> next = new ArrayList<>(columns);
-    next.add(new Column(nextId, name, type, nullable, false, version + 1, initial, List.of()));
+    next.add(new Column(nextId, name, type, nullable, false, 0, version + 1, initial, List.of()));
     return new Schema(version + 1, nextId + 1, next);
   }
 
@@ -117,6 +123,7 @@ public record Schema(int version, int nextId, List<Column> columns) {
             c.type(),
             c.nullable(),
             c.hasDictionary(),
+            c.maxLength(),
             c.added(),
             c.initial(),
             c.retyped()));
@@ -140,6 +147,7 @@ public record Schema(int version, int nextId, List<Column> columns) {
             type,
             c.nullable(),
             c.hasDictionary(),
+            0,
             c.added(),
             c.initial(),
             before));

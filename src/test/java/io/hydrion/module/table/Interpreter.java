@@ -254,6 +254,8 @@ public final class Interpreter {
             case PERCENT_RANK, CUME_DIST -> throw new IllegalArgumentException(rank.name());
           };
       case WindowCall.Neighbour neighbour -> {
+        // Like the engines, fail if an argument fails for any row, even if no row needs its value.
+        neighbour.arguments().forEach(argument -> evaluate(argument, row));
         long other = place + neighbour.distance();
         boolean isThere = other >= 0 && other < partition.size();
         yield isThere

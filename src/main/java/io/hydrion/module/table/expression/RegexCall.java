@@ -263,19 +263,19 @@ final class RegexCall extends Evaluator {
 
   /**
    * Writes the replacement for a regex match. In the replacement, a backslash and a digit refer to
-   * a capture group, and two backslashes give one.
+   * a capture group, {@code \&} is the whole match, and two backslashes give one.
    */
   private static void expand(String by, String text, Matcher matcher, int start, ColumnBuilder to) {
     int from = 0;
     for (int at = by.indexOf('\\'); at >= 0; at = by.indexOf('\\', from)) {
       char next = at + 1 < by.length() ? by.charAt(at + 1) : ' ';
-      if (next != '\\' && (next < '0' || next > '9')) {
+      if (next != '\\' && next != '&' && (next < '1' || next > '9')) {
         throw TableException.invalid(
-            "in a replacement, a digit or a backslash follows a backslash");
+            "in a replacement, a backslash is followed by 1 to 9, & or a backslash");
       }
       write(by, from, next == '\\' ? at + 1 : at, start, to);
       if (next != '\\') {
-        int group = group(matcher, next - '0');
+        int group = group(matcher, next == '&' ? 0 : next - '0');
         write(text, matcher.start(group), matcher.end(group), start, to);
       }
       from = at + 2;

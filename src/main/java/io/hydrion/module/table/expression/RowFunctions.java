@@ -34,6 +34,8 @@ import org.jspecify.annotations.Nullable;
  * follow DuckDB.
  */
 public final class RowFunctions {
+  private static final long YEAR_2000_SECONDS = 946_684_800;
+
   private static final long SECOND_MICROS = 1_000_000;
 
   public static final List<RowFunction> ALL =
@@ -94,7 +96,12 @@ public final class RowFunctions {
               TEXT,
               TEXT),
           row("STRFTIME", TEXT, a -> TimeFormats.strftime(a.time(0), a.text(1)), TIMESTAMP, TEXT),
-          row("TO_CHAR", TEXT, a -> TimeFormats.toChar(a.time(0), a.text(1)), TIMESTAMP, TEXT),
+          row(
+              "TO_CHAR",
+              TEXT,
+              a -> a.text(1).isEmpty() ? null : TimeFormats.toChar(a.time(0), a.text(1)),
+              TIMESTAMP,
+              TEXT),
           row("DAYNAME", TEXT, a -> TimeFormats.strftime(a.time(0), "%A"), TIMESTAMP),
           row("MONTHNAME", TEXT, a -> TimeFormats.strftime(a.time(0), "%B"), TIMESTAMP),
           row("STRPTIME", TIMESTAMP, RowFunctions::strptime, TEXT, TEXT),
@@ -247,7 +254,11 @@ public final class RowFunctions {
   }
 
   private static long fromEpoch(double seconds) {
+    // Like PostgreSQL, round the time since 2000, so that the last digit is the same.
+    double micros = Math.rint((seconds - YEAR_2000_SECONDS) * SECOND_MICROS);
     return Times.checked(
-        Double.isNaN(seconds) ? Long.MAX_VALUE : (long) Math.rint(seconds * SECOND_MICROS));
+        Math.abs(micros) < 0x1p62
+            ? (long) micros + YEAR_2000_SECONDS * SECOND_MICROS
+            : Long.MAX_VALUE);
   }
 }

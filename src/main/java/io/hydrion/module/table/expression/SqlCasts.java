@@ -92,6 +92,24 @@ public final class SqlCasts {
             "TIMEZONE", local, Type.TIMESTAMPTZ, a -> TimeZones.toInstant(a.integer(0), zone));
   }
 
+  /** Like {@link #toInstant} for a TIMESTAMP, but fails for a time that the zone's clocks skip. */
+  public static Expression toExactInstant(Expression time, ZoneId zone) {
+    if (zone instanceof ZoneOffset) {
+      return toInstant(time, zone);
+    }
+    return rowByRow(
+        "TIMEZONE",
+        time,
+        Type.TIMESTAMPTZ,
+        a -> {
+          if (zone.getRules().getValidOffsets(a.time(0)).isEmpty()) {
+            throw TableException.invalid(
+                "the clocks of %s skip %s: use TIMESTAMP values", zone, a.time(0));
+          }
+          return TimeZones.toInstant(a.integer(0), zone);
+        });
+  }
+
   /** Builds AT TIME ZONE, which converts a TIMESTAMPTZ to a TIMESTAMP, or the other way round. */
   public static Expression atTimeZone(Expression time, Expression zone) {
     boolean isInstant = time.type().equals(Type.TIMESTAMPTZ);

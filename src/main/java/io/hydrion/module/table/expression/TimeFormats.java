@@ -17,6 +17,8 @@ final class TimeFormats {
           "(?is)(FM)?(YYYY|YY|IYYY|MONTH|MON|MM|DDD|DD|DAY|DY|HH24|HH12|HH|MI|SS(?!SS)|MS|US|[AP]M"
               + "|IW|ID|D|Q)|\"([^\"\\\\]*+)\"|.");
 
+  private static final Pattern FIELD_CASE = Pattern.compile("[^a-z]+|[^A-Z]+|Month|Mon|Day|Dy");
+
   /** TO_CHAR pads the names of months and days to the length of the longest. */
   private static final int NAME_LENGTH = 9;
 
@@ -77,11 +79,11 @@ final class TimeFormats {
   static String toChar(LocalDateTime time, String template) {
     StringBuilder text = new StringBuilder();
     for (Matcher part = TEMPLATE.matcher(template); part.find(); ) {
-      if (part.group(2) != null) {
+      if (part.group(2) != null && isField(part.group(2))) {
         text.append(templateField(time, part.group(2), part.group(1) != null));
       } else if (part.group(3) != null) {
         text.append(part.group(3));
-      } else if (part.group().matches("[A-Za-z\"\\\\%]")) {
+      } else if (part.group(2) != null || part.group().matches("[A-Za-z\"\\\\%]")) {
         throw TableException.invalid(
             "TO_CHAR has no pattern at '%s': write fields like YYYY-MM-DD HH24:MI:SS, and other"
                 + " letters in double quotes",
@@ -91,6 +93,11 @@ final class TimeFormats {
       }
     }
     return text.toString();
+  }
+
+  /** A field is in one letter case, but the name of a month or a day may also be capitalized. */
+  private static boolean isField(String word) {
+    return FIELD_CASE.matcher(word).matches();
   }
 
   private static String templateField(LocalDateTime time, String word, boolean isUnpadded) {

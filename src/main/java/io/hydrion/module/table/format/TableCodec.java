@@ -41,6 +41,9 @@ public final class TableCodec {
 
   private static final int DICTIONARY = 2;
 
+  /** The maximum length of the values follows the flags. */
+  private static final int LIMITED = 4;
+
   private TableCodec() {}
 
   private static void write(String text, ByteWriter out) throws IOException {
@@ -63,7 +66,13 @@ public final class TableCodec {
       out.write(column.id());
       write(column.name(), out);
       write(column.type(), out);
-      out.write((column.nullable() ? NULLABLE : 0) | (column.hasDictionary() ? DICTIONARY : 0));
+      out.write(
+          (column.nullable() ? NULLABLE : 0)
+              | (column.hasDictionary() ? DICTIONARY : 0)
+              | (column.maxLength() > 0 ? LIMITED : 0));
+      if (column.maxLength() > 0) {
+        out.write(column.maxLength());
+      }
       out.write(column.added());
       out.write(column.retyped().size());
       for (Column.Retyped before : column.retyped()) {
@@ -234,9 +243,10 @@ public final class TableCodec {
   private static Column readColumn(int id, int version, ByteReader in) throws IOException {
     String name = readText(in);
     Type type = readType(in);
-    int flags = in.readInt(0, NULLABLE | DICTIONARY);
+    int flags = in.readInt(0, NULLABLE | DICTIONARY | LIMITED);
     boolean nullable = (flags & NULLABLE) != 0;
     boolean hasDictionary = (flags & DICTIONARY) != 0;
+    int maxLength = (flags & LIMITED) == 0 ? 0 : in.readInt(1, Integer.MAX_VALUE);
     int added = in.readInt(1, version);
     List<Column.Retyped> retyped = new ArrayList<>();
     for (int i = in.readInt(0, Schema.RETYPED_MAX); i > 0; i--) {
@@ -249,9 +259,11 @@ public final class TableCodec {
         throw TableException.format("a column was retyped in a way that is not possible");
       }
     }
-    Column column = new Column(id, name, type, nullable, hasDictionary, added, null, retyped);
+    Column column =
+        new Column(id, name, type, nullable, hasDictionary, maxLength, added, null, retyped);
     Segment initial = SegmentCodec.read(column.typeIn(added), 1, in);
-    return new Column(id, name, type, nullable, hasDictionary, added, initial.get(0), retyped);
+    return new Column(
+        id, name, type, nullable, hasDictionary, maxLength, added, initial.get(0), retyped);
   }
 
   private static RowGroup readGroup(Schema schema, ByteReader in) throws IOException {

@@ -89,7 +89,7 @@ final class BinaryCopyDecoder extends CopyDecoder {
 
   private void takeValue(byte @Nullable [] value) {
     boolean endsRow = column == columns.size() - 1;
-    write(value == null ? null : text(value, columns.get(column)), endsRow);
+    writeValue(column, value == null ? null : text(value, columns.get(column)));
     column = endsRow ? 0 : column + 1;
     line += endsRow ? 1 : 0;
     expect(endsRow ? State.COLUMN_COUNT : State.LENGTH, endsRow ? Short.BYTES : Integer.BYTES);

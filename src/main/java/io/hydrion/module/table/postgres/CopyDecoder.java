@@ -1,5 +1,6 @@
 package io.hydrion.module.table.postgres;
 
+import io.hydrion.module.table.data.PostgresType;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import java.util.List;
@@ -46,7 +47,18 @@ abstract class CopyDecoder {
     return 3L * csv.length() + 10L * field.length();
   }
 
-  final void write(@Nullable String value, boolean endsLine) {
+  /** Writes a value of a column. A zero byte in a text is refused, since no query could send it. */
+  final void writeValue(int column, @Nullable String value) {
+    if (value != null
+        && value.indexOf(0) >= 0
+        && columns.get(column).oid() == PostgresType.TEXT.oid()) {
+      throw new PostgresException(
+          PostgresException.NOT_UTF8, "line " + line + ": a text can't have a zero byte");
+    }
+    write(value, column == columns.size() - 1);
+  }
+
+  private void write(@Nullable String value, boolean endsLine) {
     String end = endsLine ? "\n" : ",";
     csv.raw(Bytes.of(value == null ? end : '"' + value.replace("\"", "\"\"") + '"' + end));
   }

@@ -97,7 +97,7 @@ final class TextCopyDecoder extends CopyDecoder {
                 ? "missing data for column \"" + columns.get(column + 1).name() + "\""
                 : "extra data after last expected column");
       }
-      write(!hasQuotes && text.equals(format.nullText()) ? null : decode(text), endsLine);
+      writeValue(column, !hasQuotes && text.equals(format.nullText()) ? null : decode(text));
     }
     field.setLength(0);
     hasQuotes = false;

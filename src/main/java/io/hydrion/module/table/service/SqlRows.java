@@ -99,8 +99,9 @@ final class SqlRows {
     return onlyPlans ? new Result(plan.fields(), List.of()) : on.apply(scope.load(plan));
   }
 
-  /** Plans and runs a SELECT, and returns its rows. */
+  /** Plans and runs the SELECT of a CREATE TABLE, and returns its rows. */
   Result select(Fragment select) {
+    parameters.defineColumns();
     return run(plan(select, tables), engine);
   }
 

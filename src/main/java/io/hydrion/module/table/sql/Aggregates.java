@@ -196,7 +196,12 @@ final class Aggregates {
    * Derives an SQL aggregate's result from the underlying aggregate's value, such as STDDEV from
    * the variance.
    */
-  static Expression result(SqlOperator function, RelDataType declared, Expression value) {
+  static Expression result(
+      SqlOperator function, RelDataType declared, List<Expression> arguments, Expression column) {
+    // The engine adds REAL values as F64.
+    boolean isReal =
+        function.getName().contains("SUM") && arguments.getLast().type().equals(Type.F32);
+    Expression value = isReal ? Expressions.cast(column, Type.F32) : column;
     if (function.getKind() == SqlKind.SUM0) {
       return Expressions.coalesce(
           List.of(value, Expressions.cast(Expressions.literal(0), value.type())));

@@ -1,5 +1,6 @@
 package io.hydrion.module.table.sql;
 
+import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,6 +17,7 @@ import org.apache.calcite.sql.fun.SqlCase;
 import org.apache.calcite.sql.type.SqlTypeName;
 import org.apache.calcite.sql.type.SqlTypeUtil;
 import org.apache.calcite.sql.validate.SqlValidator;
+import org.apache.calcite.sql.validate.SqlValidatorScope;
 import org.apache.calcite.sql.validate.implicit.TypeCoercionImpl;
 import org.jspecify.annotations.Nullable;
 
@@ -59,11 +61,44 @@ final class Coercion extends TypeCoercionImpl {
     if (type == null) {
       return false;
     }
+    for (int i = 0; SqlTypeUtil.isDecimal(type) && i < values.size(); i++) {
+      if (values.get(i) instanceof SqlCharStringLiteral text) {
+        if (i < branches.size()) {
+          branches.set(i, asNumber(text, type));
+        } else {
+          choice.setOperand(choice.operandCount() - 1, asNumber(text, type));
+        }
+        // The number may have more digits than the others.
+        type = ((SqlTypes) factory).of(Type.NUMERIC, type.isNullable());
+      }
+    }
     for (int i = 0; i < branches.size(); i++) {
       coerceColumnType(call.getScope(), branches, i, type);
     }
     coerceOperandType(call.getScope(), choice, choice.operandCount() - 1, type);
     return true;
+  }
+
+  /** Converts a value to a type of number. As a decimal, it keeps all its digits. */
+  static SqlNode asNumber(SqlNode value, RelDataType type) {
+    return SqlTypeUtil.isDecimal(type)
+        ? ScalarFunctions.createCall("$NUMERIC", value.getParserPosition(), List.of(value))
+        : Operators.cast(value, SqlTypes.of(type), value.getParserPosition());
+  }
+
+  /**
+   * Refuses to convert a query's column to text. In {@code SELECT 1 UNION SELECT '01'}, PostgreSQL
+   * converts the string to a number instead.
+   */
+  @Override
+  public boolean rowTypeCoercion(
+      @Nullable SqlValidatorScope scope, SqlNode query, int column, RelDataType target) {
+    RelDataType own = validator.getValidatedNodeType(query).getFieldList().get(column).getType();
+    if (SqlTypeUtil.isCharacter(target) && !SqlTypeUtil.isString(own) && !SqlTypeUtil.isNull(own)) {
+      throw TableException.invalid(
+          "%s and TEXT have no common type: CAST one of them", SqlTypes.of(own));
+    }
+    return super.rowTypeCoercion(scope, query, column, target);
   }
 
   /**

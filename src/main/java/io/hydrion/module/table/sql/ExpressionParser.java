@@ -96,8 +96,13 @@ public final class ExpressionParser {
     SourceText.checkLength(text);
     StringBuilder sql = new StringBuilder();
     int copied = 0;
+    int depth = 0;
     for (SqlLexer in = new SqlLexer(text); !in.isAtEnd(); ) {
       SqlToken first = in.next();
+      depth += first.is("(") ? 1 : first.is(")") ? -1 : 0;
+      if (depth < 0) {
+        throw SqlState.SYNTAX_ERROR.error("a bracket is closed that was not opened");
+      }
       SqlToken last = first;
       StringBuilder name = new StringBuilder(first.isName() ? first.value() : "");
       while (first.isName() && in.peek(1).isName() && in.accept(".")) {

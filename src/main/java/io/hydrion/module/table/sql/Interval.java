@@ -129,7 +129,9 @@ record Interval(@Nullable SqlNode months, @Nullable SqlNode days, @Nullable SqlN
   private static Interval fields(String text, String first, String last) {
     String[] fields = text.replaceFirst("^[+-]", "").split("[-: ]", -1);
     int start = FIELDS.indexOf(first);
-    if (fields.length != FIELDS.indexOf(last) - start + 1) {
+    // In PostgreSQL, the sign of '-1 2:03' applies only to the days, unlike in the standard.
+    if (fields.length != FIELDS.indexOf(last) - start + 1
+        || (text.startsWith("-") && first.equals("DAY"))) {
       throw unreadable(text);
     }
     Interval sum = NONE;

@@ -594,10 +594,16 @@ final class Planner {
       List<String> names = row.getFieldNames().stream().map(ColumnNames::shown).toList();
       List<Expression> columns = new ArrayList<>(rows.columns());
       for (int i = 0; i < columns.size(); i++) {
-        // The engine computes all integers in 64 bits, but clients tell the two types apart.
-        if (columns.get(i).type().equals(Type.I64)
-            && row.getFieldList().get(i).getType().getSqlTypeName() == SqlTypeName.INTEGER) {
-          columns.set(i, Expressions.cast(columns.get(i), Type.I32));
+        Expression column = columns.get(i);
+        SqlTypeName declared = row.getFieldList().get(i).getType().getSqlTypeName();
+        if (column.type().equals(Type.I64) && declared == SqlTypeName.INTEGER) {
+          // The engine computes all integers in 64 bits, but clients tell the two types apart.
+          columns.set(i, Expressions.cast(column, Type.I32));
+        } else if (column.type().isInteger()
+            && declared == SqlTypeName.DECIMAL
+            && parameters.definesColumns()) {
+          // Later queries know only the column's type, and must not divide it as an integer.
+          columns.set(i, Expressions.cast(column, Type.decimal(Type.MAX_PRECISION, 0)));
         }
       }
       return rows.fields().stream().map(Field::name).toList().equals(names)

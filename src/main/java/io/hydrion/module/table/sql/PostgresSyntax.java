@@ -26,8 +26,12 @@ final class PostgresSyntax {
       List<Token> rest = all.subList(i, all.size());
       if (rest.getFirst().kind == SqlBabelParserImpl.INFIX_CAST
           && startsWith(rest, "::", "JSONB?", "->")) {
-        rest.subList(0, 2).clear(); // JSON is kept as TEXT
+        if (!remove(rest, "::", "JSON")) { // JSON is kept as TEXT
+          throw SqlState.FEATURE_NOT_SUPPORTED.error(
+              "there is no JSONB, which would reformat the text: use ::JSON");
+        }
       }
+      literal(rest.getFirst());
       if (isPlaceholder(rest.getFirst())) {
         rest.getFirst().kind = SqlBabelParserImpl.HOOK;
       }
@@ -43,6 +47,16 @@ final class PostgresSyntax {
     }
     for (int i = 0; i + 1 < all.size(); i++) {
       timeZone(all.subList(i, all.size()));
+    }
+  }
+
+  /** Marks {@code 2.} as a decimal, and refuses {@code N'text'}, which is a CHAR. */
+  private static void literal(Token token) {
+    if (token.kind == SqlBabelParserImpl.DECIMAL_NUMERIC_LITERAL && token.image.endsWith(".")) {
+      token.kind = SqlBabelParserImpl.APPROX_NUMERIC_LITERAL;
+      token.image += "e0";
+    } else if (token.kind == SqlBabelParserImpl.PREFIXED_STRING_LITERAL) {
+      throw Scalars.unsupported(token.image);
     }
   }
 

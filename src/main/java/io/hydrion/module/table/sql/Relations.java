@@ -254,7 +254,8 @@ final class Relations {
       Expression value = new Expression.Input(group.cardinality() + calls.size(), ours.type());
       calls.add(ours);
       used.add(name);
-      columns.add(Aggregates.result(call.getAggregation(), call.getType(), value));
+      columns.add(
+          Aggregates.result(call.getAggregation(), call.getType(), ours.arguments(), value));
     }
     Plan groups = new Plan.Aggregate(input, keys, calls, used);
     return columns.equals(groups.columns()) ? groups : new Plan.Project(groups, columns, names);
@@ -331,7 +332,7 @@ final class Relations {
       for (Window.RexWinAggCall call : group.aggCalls) {
         WindowCall ours = call(call, group, inputs, plan);
         Expression value = new Expression.Input(columns.size(), ours.type());
-        columns.add(Aggregates.result(call.getOperator(), call.getType(), value));
+        columns.add(Aggregates.result(call.getOperator(), call.getType(), ours.arguments(), value));
         calls.add(ours);
       }
       plan =

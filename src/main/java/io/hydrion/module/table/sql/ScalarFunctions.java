@@ -116,7 +116,8 @@ final class ScalarFunctions {
   private static void addTexts() {
     SqlReturnTypeInference text = ReturnTypes.VARCHAR;
     SqlReturnTypeInference truth = ReturnTypes.BOOLEAN;
-    standard("LOWER UPPER SUBSTRING REPLACE");
+    standard("LOWER UPPER REPLACE");
+    standard("SUBSTRING", ScalarFunctions::substring);
     standard("CHAR_LENGTH", call(Function.LENGTH));
     standard("CHARACTER_LENGTH", call(Function.LENGTH));
     standard("POSITION", a -> Expressions.call(Function.STRPOS, a.reversed()));
@@ -131,7 +132,7 @@ final class ScalarFunctions {
     add(SqlLibraryOperators.ENDS_WITH, call(Function.ENDS_WITH));
     add(part("LEFT", OperandTypes.STRING_INTEGER), call(Function.LEFT));
     add(part("RIGHT", OperandTypes.STRING_INTEGER), call(Function.RIGHT));
-    add(part("SUBSTR", OperandTypes.STRING_INTEGER_OPTIONAL_INTEGER), call(Function.SUBSTRING));
+    add(part("SUBSTR", OperandTypes.STRING_INTEGER_OPTIONAL_INTEGER), ScalarFunctions::substring);
     add(
         part("CONCAT_WS", OperandTypes.variadic(SqlOperandCountRanges.from(2))),
         printed(ScalarFunctions::concatWithSeparator));
@@ -160,6 +161,14 @@ final class ScalarFunctions {
 
   private static void addTimes() {
     add(Operators.DATE_TRUNC, ScalarFunctions::dateTrunc);
+    add(
+        Operators.function(
+            "TO_CHAR",
+            call -> ((SqlTypes) call.getTypeFactory()).of(Type.TEXT, true),
+            2,
+            TIMESTAMP,
+            VARCHAR),
+        ScalarFunctions::toChar);
     add(
         Operators.TIMEZONE,
         (a, settings) -> SqlCasts.atTimeZone(instantIfDate(a.get(1), settings), a.get(0)));
@@ -277,15 +286,15 @@ final class ScalarFunctions {
                 .toList());
   }
 
-  /** Converts the arguments to TIMESTAMPTZ if one of them has that type. */
+  /** Converts the arguments to the first of TIMESTAMPTZ, F64 and F32 that one of them has. */
   private static InSession unified(Translation translation) {
     return (a, settings) ->
         translation.of(
-            a.stream().noneMatch(value -> value.type().equals(Type.TIMESTAMPTZ))
-                ? a
-                : a.stream()
-                    .map(value -> SqlCasts.cast(value, Type.TIMESTAMPTZ, settings))
-                    .toList());
+            Stream.of(Type.TIMESTAMPTZ, Type.F64, Type.F32)
+                .filter(type -> a.stream().anyMatch(value -> value.type().equals(type)))
+                .findFirst()
+                .map(type -> a.stream().map(value -> SqlCasts.cast(value, type, settings)).toList())
+                .orElse(a));
   }
 
   private static void add(
@@ -377,8 +386,10 @@ final class ScalarFunctions {
     Expression value = a.getFirst();
     if (value instanceof Literal constant
         && constant.value() instanceof byte[] text
-        && Bytes.string(text).matches("[+-]?\\d{1,999}(\\.\\d{0,999})?([eE][+-]?\\d{1,3})?")) {
-      return Parameters.exact(new BigDecimal(Bytes.string(text)));
+        && Bytes.string(text)
+            .strip()
+            .matches("[+-]?\\d{1,999}(\\.\\d{0,999})?([eE][+-]?\\d{1,3})?")) {
+      return Parameters.exact(new BigDecimal(Bytes.string(text).strip()));
     }
     return value.type().isNumber() && !value.type().isFloat()
         ? value
@@ -413,6 +424,18 @@ final class ScalarFunctions {
     return a.getFirst().equals(new Literal(Type.TEXT, null))
         ? new Literal(time.type(), null)
         : TimeFunctions.truncate(unit(a), time, settings.zone());
+  }
+
+  private static Expression toChar(List<Expression> a, TimeSettings settings) {
+    Expression time = SqlCasts.toLocal(instantIfDate(a.getFirst(), settings), settings.zone());
+    return RowFunctions.find("TO_CHAR").orElseThrow().call(time, a.getLast());
+  }
+
+  private static Expression substring(List<Expression> a) {
+    if (a.getFirst().type().equals(Type.BYTES)) {
+      throw Scalars.unsupported("SUBSTRING of BYTES");
+    }
+    return Expressions.call(Function.SUBSTRING, a);
   }
 
   /** Translates CONVERT_FROM, which reads BYTES as a text. */
@@ -452,10 +475,11 @@ final class ScalarFunctions {
         a.get(1) instanceof Literal literal && literal.value() instanceof byte[] template
             ? Bytes.upper(Bytes.string(template))
             : "";
-    if (!format.matches("(?:YYYY|MM|DD|HH24|MI|SS(?!SS)|US|[-/:. ])++")) {
+    if (!format.contains("YYYY")
+        || !format.matches("(?:YYYY|MM|DD|HH24|MI|SS(?!SS)|US|[-/:. ])++")) {
       throw TableException.invalid(
-          "the template must be a constant with fields of 'YYYY-MM-DD HH24:MI:SS.US': use STRPTIME"
-              + " for others");
+          "the template must be a constant with fields of 'YYYY-MM-DD HH24:MI:SS.US', including"
+              + " the year: use STRPTIME for others");
     }
     format =
         format
@@ -511,8 +535,13 @@ final class ScalarFunctions {
           Expressions.choose(
               List.of(new Branch(isNegative, Expressions.call(Function.CEIL, scaled))),
               Expressions.call(Function.FLOOR, scaled));
+      // 0.29 has no digits to drop, although 0.29 * 100 is less than 29.
+      Expression rounded =
+          Expressions.call(Function.DIVIDE, Expressions.call(Function.ROUND_EVEN, scaled), factor);
+      Expression isKept =
+          n == 0 ? isWhole : Expressions.or(isWhole, Expressions.equal(rounded, value));
       return Expressions.choose(
-          List.of(new Branch(isWhole, value)), Expressions.call(Function.DIVIDE, whole, factor));
+          List.of(new Branch(isKept, value)), Expressions.call(Function.DIVIDE, whole, factor));
     }
     if (n >= value.type().scale()) {
       return value;

@@ -183,10 +183,11 @@ final class Series {
             a.get(4),
             Expressions.call(Function.MULTIPLY, a.get(3), Expressions.literal(Times.DAY_MICROS))));
     Plan times = of(function, local, true);
+    // Where the clocks skip a time, PostgreSQL would move all the later times as well.
     return hasZone
         ? new Plan.Project(
             times,
-            List.of(SqlCasts.toInstant(times.column(0), zone)),
+            List.of(SqlCasts.toExactInstant(times.column(0), zone)),
             List.of(times.fields().getFirst().name()))
         : times;
   }

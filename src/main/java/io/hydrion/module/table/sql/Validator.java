@@ -1,8 +1,10 @@
 package io.hydrion.module.table.sql;
 
 import io.hydrion.config.Config;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -15,6 +17,7 @@ import java.util.regex.Pattern;
 import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.sql.SqlBasicCall;
 import org.apache.calcite.sql.SqlCall;
+import org.apache.calcite.sql.SqlCharStringLiteral;
 import org.apache.calcite.sql.SqlDynamicParam;
 import org.apache.calcite.sql.SqlIdentifier;
 import org.apache.calcite.sql.SqlJoin;
@@ -23,6 +26,7 @@ import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlNodeList;
 import org.apache.calcite.sql.SqlOrderBy;
 import org.apache.calcite.sql.SqlSelect;
+import org.apache.calcite.sql.SqlUtil;
 import org.apache.calcite.sql.SqlWindow;
 import org.apache.calcite.sql.SqlWithItem;
 import org.apache.calcite.sql.fun.SqlCase;
@@ -167,12 +171,16 @@ final class Validator extends SqlValidatorImpl {
       setValidatedNodeType(node, types.of(given, true));
     } else if (node instanceof SqlCase choice) {
       inferBranches(scope, choice);
+      widenNullIf(scope, choice);
     } else if (node instanceof SqlCall call && Operators.isArithmetic(call)) {
       inferParameter(scope, call.operand(0), call.operand(1), call.getKind() == SqlKind.PLUS);
       inferParameter(scope, call.operand(1), call.operand(0), true);
+      readAsNumber(scope, call, 0);
+      readAsNumber(scope, call, 1);
     } else if (node instanceof SqlCall call
         && call.operandCount() > 1
         && TAKES_COUNTS.matcher(call.getOperator().getName()).matches()) {
+      checkPositions(call);
       inferAll(
           scope,
           call.getOperandList().subList(1, call.operandCount()),
@@ -181,6 +189,52 @@ final class Validator extends SqlValidatorImpl {
         && TAKES_NUMBERS.matcher(call.getOperator().getName()).matches()) {
       inferAll(
           scope, call.getOperandList(), () -> types.of(Type.decimal(Type.MAX_PRECISION, 0), true));
+    }
+  }
+
+  /** Gives a string in arithmetic the type of the number beside it, so that 7 / '2' is 3. */
+  private void readAsNumber(SqlValidatorScope scope, SqlCall call, int side) {
+    if (call.operand(side) instanceof SqlCharStringLiteral text) {
+      RelDataType other = deriveType(scope, call.operand(1 - side));
+      if (SqlTypeUtil.isNumeric(other)) {
+        call.setOperand(side, Coercion.asNumber(text, other));
+      }
+    }
+  }
+
+  /** Refuses a SUBSTRING whose parameters PostgreSQL would take for a pattern. */
+  private void checkPositions(SqlCall call) {
+    if (call.getOperator().getName().equalsIgnoreCase("SUBSTRING")
+        && call.getOperandList().stream()
+            .skip(1)
+            .allMatch(
+                at ->
+                    at instanceof SqlDynamicParam own && declared.apply(own.getIndex()) == null)) {
+      throw SqlState.FEATURE_NOT_SUPPORTED.error(
+          "SUBSTRING needs the type of its position: write $1::INT, or use SUBSTR");
+    }
+  }
+
+  /**
+   * Gives {@code NULLIF(a, b)} the type in which it compares its numbers. Calcite has made it
+   * {@code CASE WHEN a = b THEN NULL ELSE a END}, in which both copies of a have one position.
+   */
+  private void widenNullIf(SqlValidatorScope scope, SqlCase choice) {
+    SqlNode value = Objects.requireNonNull(choice.getElseOperand());
+    if (!(choice.getWhenOperands().getFirst() instanceof SqlBasicCall test)
+        || test.getKind() != SqlKind.EQUALS
+        || !SqlUtil.isNullLiteral(choice.getThenOperands().getFirst(), false)
+        || !test.operand(0).getParserPosition().equals(value.getParserPosition())) {
+      return;
+    }
+    RelDataType own = deriveType(scope, value);
+    RelDataType other = deriveType(scope, test.operand(1));
+    if ((SqlTypeUtil.isIntType(own) && SqlTypeUtil.isDecimal(other))
+        || (SqlTypeUtil.isExactNumeric(own) && SqlTypeUtil.isApproximateNumeric(other))) {
+      choice.setOperand(
+          choice.operandCount() - 1,
+          Coercion.asNumber(
+              value, SqlTypeUtil.isDecimal(other) ? other : types.of(Type.F64, true)));
     }
   }
 
@@ -318,7 +372,14 @@ final class Validator extends SqlValidatorImpl {
         if (inner instanceof ListScope
             && inner.getNode() instanceof SqlWithItem query
             && query.name.getSimple().equalsIgnoreCase(table.getId().getSimple())) {
-          table.getId().setNames(query.name.names, null);
+          if (!folded(query.name).equals(folded(table.getId()))) {
+            throw TableException.invalid(
+                "'%s' and the WITH query '%s' differ only in letter case",
+                folded(table.getId()), folded(query.name));
+          }
+          table
+              .getId()
+              .setNames(query.name.names, List.of(query.name.getComponentParserPosition(0)));
           break;
         }
       }
@@ -327,6 +388,12 @@ final class Validator extends SqlValidatorImpl {
       aliases.put(namespace, alias);
     }
     super.registerNamespace(scope, alias, namespace, forceNullable);
+  }
+
+  private static String folded(SqlIdentifier name) {
+    return name.getComponentParserPosition(0).isQuoted()
+        ? name.getSimple()
+        : Bytes.lower(name.getSimple());
   }
 
   /** Returns the alias of a table in FROM, which Calcite may have generated. */
@@ -370,7 +437,19 @@ final class Validator extends SqlValidatorImpl {
       boolean padsLeft = join.getJoinType().generatesNullsOnLeft();
       checkCommonColumn(column, join.getLeft(), padsLeft);
       checkCommonColumn(column, join.getRight(), padsLeft);
+      // The common column should have the wider type, but it is read from one side.
+      if (isInteger(column, join.getLeft()) != isInteger(column, join.getRight())) {
+        throw TableException.invalid(
+            "the common column '%s' is an integer on only one side of the join: use ON", column);
+      }
     }
+  }
+
+  private boolean isInteger(String column, SqlNode side) {
+    return Objects.requireNonNull(getNamespace(side)).getRowType().getFieldList().stream()
+        .anyMatch(
+            field ->
+                field.getName().equalsIgnoreCase(column) && SqlTypeUtil.isIntType(field.getType()));
   }
 
   List<String> commonColumns(SqlJoin join) {

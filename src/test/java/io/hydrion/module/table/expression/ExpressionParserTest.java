@@ -101,6 +101,7 @@ class ExpressionParserTest {
       delimiter = '|',
       value = {
         "1 + | Encountered",
+        "n = 1) OR (TRUE | not opened",
         "1 2 | Encountered \"2\"",
         "n # 2 | Encountered: \"#\"",
         "nope | Column 'nope' not found",
@@ -111,7 +112,7 @@ class ExpressionParserTest {
         "SUM(n) | can't have an aggregate",
         "(SELECT MAX(n) FROM input) | a subquery",
         "RANDOM() | RANDOM",
-        "n) FROM input UNION ALL SELECT (1 | use TABLE.SQL",
+        "n) FROM input UNION ALL SELECT (1 | not opened",
       })
   void nonsense_isRefused(String text, String message) {
     assertThatThrownBy(() -> parse(text)).hasMessageContaining(message);

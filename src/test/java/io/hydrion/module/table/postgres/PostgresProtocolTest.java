@@ -179,6 +179,7 @@ class PostgresProtocolTest extends PostgresFixture {
       assertThat(copy("4,b\n" + line)).matches("E22P0. ZI");
       assertThat(client.lastError).contains("line 2");
     }
+    assertThat(copy("4,a\0b\n")).isEqualTo("E22021 ZI");
     check("COPY t FROM STDIN CSV", "G");
     assertThat(client.send('d', Bytes.of("4,b\n")).send('f', "no").answers())
         .isEqualTo("E57014 ZI");
@@ -187,6 +188,17 @@ class PostgresProtocolTest extends PostgresFixture {
     check("COPY t FROM '/etc/passwd'", "E0A000 ZI");
     check("COPY (DELETE FROM t) TO STDOUT", "E0A000 ZI");
     check("COPY t TO STDOUT CSV", "H <1,a\n> <2,\n> <3,\"\"\n> c <COPY 3> ZI");
+  }
+
+  @Test
+  void varchar_refusesLongerValues() throws IOException {
+    check("CREATE OR REPLACE TABLE t (v varchar(2))", "<CREATE TABLE> ZI");
+    command("TABLE.ALTER", "t", "RENAME", "v", "s");
+    check("INSERT INTO t VALUES ('üü'), (NULL)", "<INSERT 0 2> ZI");
+    check("INSERT INTO t VALUES ('a  ')", "E22001 ZI");
+    check("UPDATE t SET s = s || 'x'", "E22001 ZI");
+    assertThat(copy("abc\n")).isEqualTo("E22001 ZI");
+    check("TABLE t", "T [üü] [null] <SELECT 2> ZI");
   }
 
   @Test

@@ -30,7 +30,7 @@ class SqlChangesTest extends StoreServers {
   void create() {
     server = start("primary", "appendonly yes", "appendfsync always");
     client = server.client();
-    assertThat(sql("t", "CREATE TABLE t (id BIGINT NOT NULL, s VARCHAR(3))")).isEqualTo("OK");
+    assertThat(sql("t", "CREATE TABLE t (id BIGINT NOT NULL, s VARCHAR(300))")).isEqualTo("OK");
     assertThat(sql("t", "INSERT INTO t VALUES (1, 'a'), (2, NULL);")).isEqualTo("2");
   }
 
@@ -67,6 +67,13 @@ class SqlChangesTest extends StoreServers {
     assertThat(sql("t", "DELETE FROM t WHERE s = ?", "a")).isEqualTo("1");
     assertThat(sql("t", "INSERT INTO t (SELECT -id, s FROM t WHERE id = ?)", "2")).isEqualTo("1");
     assertThat(rows()).isEqualTo("[[-2, null], [2, null], [3, ?'], [40, y]]");
+  }
+
+  @Test
+  void substring_needsTheTypeOfAParameter() {
+    assertThat(sql("t", "SELECT SUBSTRING('abc' FROM $1)", "2")).contains("write $1::INT");
+    assertThat(sql("t", "SELECT SUBSTRING('abc' FROM $1::INT), SUBSTR('abc', $1)", "2"))
+        .isEqualTo("[[bc, bc]]");
   }
 
   @Test
@@ -202,7 +209,10 @@ class SqlChangesTest extends StoreServers {
         .contains("TABLE.APPLY", "DEL")
         .doesNotContain("TABLE.SQL");
     server.close();
-    check(start("primary", "appendonly yes").client(), "DEBUG DIGEST", digest);
+    HydrionClient restarted = start("primary", "appendonly yes").client();
+    check(restarted, "DEBUG DIGEST", digest);
+    assertThat(sql(restarted, "t", "INSERT INTO t VALUES (9, REPEAT('x', 301))"))
+        .contains("more than 300 characters");
   }
 
   private void inParallel(Consumer<HydrionClient> task) {

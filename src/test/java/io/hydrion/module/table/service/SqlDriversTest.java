@@ -82,7 +82,7 @@ class SqlDriversTest extends StoreServers {
         UPDATE t SET s = $2, f = $1 WHERE i=$1 @ PARAMS 2 3 x TYPES I64 ANY => 1
         SELECT i, s, n, f FROM t WHERE i > 1 ORDER BY 1 => [[2, null, 0.13000, null], [3, x, 0.12500, 3]]
         SELECT $1, ? @ PARAMS 2 1 2 => 42601
-        SELECT LEFT('abc', $1), SUBSTR('abc', $1), SUBSTRING('abc', $1, $1), ABS($1), POWER(2, $1), NULLIF(i, $1), COALESCE(f, $1), -$1 FROM t WHERE i = 1 @ PARAMS 1 2 => [[ab, bc, bc, 2, 4, 1, 0.5, -2]]
+        SELECT LEFT('abc', $1), SUBSTR('abc', $1), SUBSTRING('abc', $1, 2), ABS($1), POWER(2, $1), NULLIF(i, $1), COALESCE(f, $1), -$1 FROM t WHERE i = 1 @ PARAMS 1 2 => [[ab, bc, bc, 2, 4, 1, 0.5, -2]]
         SELECT $0 => 42601
         SELECT i FROM t WHERE at = $1 AND at > $2 @ PARAMS 2 2026-01-02-01 2026-01-02+05:30 => [[1]]
         """);

@@ -295,7 +295,7 @@ class ViewsTest extends StoreServers {
         """
         EVENT.APPEND e {"a":{"b":[1.10,"x\\ty",{"c":null}]},"n":2} EVENT oops
         [] CREATE VIEW v AS SELECT data AS d FROM events('e') WHERE json_valid(data)
-        [] SELECT d->'a'->'b'->>0, v.d::jsonb->'a'->'b'->1, length(json_extract_string(d, '$.a.b[1]')), d->'n' FROM v => [[1.10, "x\\ty", 3, 2]]
+        [] SELECT d->'a'->'b'->>0, v.d::json->'a'->'b'->1, length(json_extract_string(d, '$.a.b[1]')), d->'n' FROM v => [[1.10, "x\\ty", 3, 2]]
         [] SELECT d->'a'->'b'->>2, json_extract_string(d, '$.a."b"[2].c') IS NULL, json_extract(d, '$.a.b[2].c') IS NULL FROM v => [[{"c":null}, 1, 0]]
         [] SELECT d->>'b', d->'n'->>'x', json_extract_string(d, '$.a.b[3]') FROM v => [[null, null, null]]
         [] SELECT d->>'n', count(*) FROM v WHERE d->>'n' = '2' GROUP BY d->>'n' => [[2, 1]]

@@ -482,7 +482,7 @@ class SqlTest {
       {"SELECT REGEXP_LIKE(name, '(') FROM people", "invalid regular expression"},
       {"SELECT REGEXP_LIKE(name, 'a', 'g') FROM people", "no option 'g'"},
       {"SELECT REGEXP_EXTRACT(name, 'a', 1) FROM people", "no group 1"},
-      {"SELECT REGEXP_REPLACE(name, 'a', '\\x') FROM people", "follows a backslash"},
+      {"SELECT REGEXP_REPLACE(name, 'a', '\\x') FROM people", "a backslash is followed by"},
       {"SELECT seen + INTERVAL '1' DAY * 1.5 FROM people", "whole number"},
       {"SELECT COUNT(*) FROM tasks t GROUP BY ROLLUP(kind, t.KIND)", "repeat a key"},
       {"SELECT INTERVAL '1' DAY", "added to a time"},

@@ -191,9 +191,15 @@ final class ChangeParser {
       throw unexpected("a column");
     }
     String name = in.name();
-    Type type = TypeNames.parse(in);
+    String written = TypeNames.read(in);
+    Type type = TypeNames.ofColumn(written);
     boolean hasDictionary = in.accept("DICT");
-    return schema.add(name, type, in.accept("NULL") || !in.accept("NOT", "NULL"), hasDictionary);
+    return schema.add(
+        name,
+        type,
+        in.accept("NULL") || !in.accept("NOT", "NULL"),
+        hasDictionary,
+        TypeNames.maxLength(written));
   }
 
   private static List<String> distinct(List<String> columns) {

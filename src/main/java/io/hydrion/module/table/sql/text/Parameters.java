@@ -32,6 +32,7 @@ public final class Parameters {
   private final TimeSettings settings;
   private final @Nullable Type[] implied;
   private boolean isCountChecked;
+  private boolean definesColumns;
 
   /**
    * For a view's query, the settings with which it must read its constants as the default ones do.
@@ -72,6 +73,7 @@ public final class Parameters {
     Parameters other = of(texts);
     Parameters copy = new Parameters(other.values, other.declared, false, settings);
     copy.viewSettings = viewSettings;
+    copy.definesColumns = definesColumns;
     return copy;
   }
 
@@ -85,7 +87,17 @@ public final class Parameters {
   public Parameters forView(boolean isNew) {
     Parameters view = with(List.of());
     view.viewSettings = isNew ? settings : TimeSettings.DEFAULT;
+    view.defineColumns();
     return view;
+  }
+
+  /** Notes that the query's columns become those of a table or a view. */
+  public void defineColumns() {
+    definesColumns = true;
+  }
+
+  public boolean definesColumns() {
+    return definesColumns;
   }
 
   /** Reads the text of a constant as a value of a type. */

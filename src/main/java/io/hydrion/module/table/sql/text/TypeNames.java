@@ -4,6 +4,7 @@ import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -11,6 +12,8 @@ import org.jspecify.annotations.Nullable;
 public final class TypeNames {
   private static final Pattern SIZED =
       Pattern.compile("(VARCHAR|(VAR)?BINARY|TEXT)\\(\\d+\\)|TIMESTAMP(TZ)?\\(6\\)|FLOAT\\(53\\)");
+
+  private static final Pattern LIMITED = Pattern.compile("VARCHAR\\((\\d{1,9})\\)");
 
   private TypeNames() {}
 
@@ -73,7 +76,17 @@ public final class TypeNames {
 
   /** Consumes the type of a column. Throws {@link TableException} if tables have no such type. */
   public static Type parse(SqlLexer in) {
-    String written = read(in);
+    return ofColumn(read(in));
+  }
+
+  /** Returns the n in a VARCHAR(n) from {@link #read}, or 0 for any other type. */
+  static int maxLength(String written) {
+    Matcher limited = LIMITED.matcher(written);
+    return limited.matches() ? Integer.parseInt(limited.group(1)) : 0;
+  }
+
+  /** Like {@link #parse}, for a result of {@link #read}. */
+  static Type ofColumn(String written) {
     if (written.equals("NUMERIC") || written.equals("DECIMAL")) {
       throw SqlState.FEATURE_NOT_SUPPORTED.error(
           "a NUMERIC column needs its digits, as in NUMERIC(18,6); or use DOUBLE PRECISION");
