@@ -11,10 +11,13 @@ import io.hydrion.TestServers;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.SimulatedDisk;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Random;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that the backlog of an absent replica does not keep a primary from saving its data. */
 @Integration
@@ -23,8 +26,10 @@ class SpilledBacklogTest {
 
   @TempDir Path directory;
 
-  @Test
-  void backlogOnDisk_isReported_andGivenUpWhenTheDiskIsFull() {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void backlogOnDisk_isReported_andGivenUpWhenTheDiskIsFull(boolean isFoundByEvents)
+      throws IOException {
     SimulatedDisk disk = new SimulatedDisk(new Random(1));
     try (Hydrion primary =
         TestServers.start(KeptServers.config(directory, "repl-backlog-size", "1mb"), disk)) {
@@ -42,8 +47,14 @@ class SpilledBacklogTest {
       assertThat(run(client, "INFO")).contains(DISK_BYTES);
       await().until(() -> !info(client, DISK_BYTES).equals("0"));
 
-      disk.failAfter(SimulatedDisk.Call.RENAME, 1, "No space left on device");
-      run(client, "BGSAVE");
+      if (isFoundByEvents) {
+        // The event store uses the real disk, where it now cannot create its first file.
+        Files.createDirectories(directory.resolve("events/events.lock"));
+        assertThat(run(client, "EVENT.APPEND", "stream", "x")).contains("IOERR");
+      } else {
+        disk.failAfter(SimulatedDisk.Call.RENAME, 1, "No space left on device");
+        run(client, "BGSAVE");
+      }
       await().until(() -> info(client, DISK_BYTES).equals("0"));
     }
   }

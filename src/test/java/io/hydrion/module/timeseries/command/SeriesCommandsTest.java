@@ -318,7 +318,7 @@ class SeriesCommandsTest extends SeriesServers {
         TS.ADD c 9223372036854775807 1 LABELS kind far; TABLE.LOAD t FROM SERIES kind=far => -…
         """);
     assertThat(run(client, "TABLE.QUERY 1 t SORTBY 1 __time").toString())
-        .startsWith("[[__key, __time, __value, floor, kind], [TEXT, TIMESTAMP, F64, I")
+        .startsWith("[[__key, __time, __value, floor, kind], [TEXT, TIMESTAMPTZ, F64, I")
         .contains("[a, 1970-01-01 00:00:01.5", "0.25, 2, heat]", "null, heat]");
   }
 }
