@@ -91,11 +91,11 @@ final class GroupCommands {
             .summary("Restarts the time that a consumer has for events of a consumer group.")
             .run(this::extend),
         row("EVENT.NACK", -4, WRITE | ALONE)
-            .syntax("group:key consumer position:integer action=[DELAY milliseconds | PARK]")
+            .syntax("group:key consumer " + POSITIONS + " action=[DELAY milliseconds | PARK]")
             .keys(1, 1, 1, "RW UPDATE")
-            .complexity("O(N), N = pending events of the stream")
+            .complexity("O(N), N = pending events of the positions' streams")
             .trait(CommandTrait.FREES_DISK)
-            .summary("Gives an event back to its consumer group, to be delivered again or parked.")
+            .summary("Gives events back to their consumer group, to be delivered again or parked.")
             .run(this::giveBack),
         row("EVENT.READGROUP", -3, WRITE | CommandFlags.BLOCKING | ALONE)
             .syntax("group:key consumer [COUNT count] [BLOCK milliseconds]")
@@ -194,28 +194,33 @@ final class GroupCommands {
   private void acknowledge(Request request, RespWriter out) {
     String group = name(request, 1);
     String consumer = name(request, 2);
-    long[] positions = positions(request);
+    long[] positions = positions(request, request.argc());
     replyCount(request, (groups, caller) -> groups.acknowledge(caller, group, consumer, positions));
   }
 
   private void extend(Request request, RespWriter out) {
     String group = name(request, 1);
     String consumer = name(request, 2);
-    long[] positions = positions(request);
+    long[] positions = positions(request, request.argc());
     replyCount(request, (groups, caller) -> groups.extend(caller, group, consumer, positions));
   }
 
   private void giveBack(Request request, RespWriter out) {
     String group = name(request, 1);
     String consumer = name(request, 2);
-    long position = request.integer(3);
-    if (request.argc() == 5 && request.is(4, "park")) {
-      replyCount(request, (groups, caller) -> groups.park(caller, group, consumer, position));
+    int end = 4;
+    while (end < request.argc() && request.isLong(end)) {
+      end++;
+    }
+    long[] positions = positions(request, end);
+    if (end + 1 == request.argc() && request.is(end, "park")) {
+      replyCount(request, (groups, caller) -> groups.park(caller, group, consumer, positions));
       return;
     }
-    long delay = new Operands(request, 4, "DELAY").number("DELAY", 0, 0, GroupSettings.MILLIS_MAX);
+    long delay =
+        new Operands(request, end, "DELAY").number("DELAY", 0, 0, GroupSettings.MILLIS_MAX);
     replyCount(
-        request, (groups, caller) -> groups.release(caller, group, consumer, position, delay));
+        request, (groups, caller) -> groups.release(caller, group, consumer, delay, positions));
   }
 
   private void read(Request request, RespWriter out) {
@@ -325,7 +330,7 @@ final class GroupCommands {
 
   private void unpark(Request request, boolean replays) {
     String group = name(request, 2);
-    long[] positions = positions(request);
+    long[] positions = positions(request, request.argc());
     replyCount(request, (groups, caller) -> groups.unpark(caller, group, positions, replays));
   }
 
@@ -477,10 +482,10 @@ final class GroupCommands {
     return request.integer(i);
   }
 
-  /** Parses the positions that follow the first three arguments. */
-  private static long[] positions(Request request) {
-    request.budget().reserve(2L * Long.BYTES * request.argc());
-    long[] positions = new long[request.argc() - 3];
+  /** Parses the positions that follow the first three arguments, up to an index. */
+  private static long[] positions(Request request, int end) {
+    request.budget().reserve(2L * Long.BYTES * end);
+    long[] positions = new long[end - 3];
     Arrays.setAll(positions, i -> request.integer(i + 3));
     return positions;
   }

@@ -385,43 +385,59 @@ public final class EventGroups {
   }
 
   /**
-   * Takes an event and the later ones of its stream back from a consumer, to deliver them again
-   * after a delay. Returns 1, or 0 if the consumer does not hold it.
+   * Takes events and the later ones of their streams back from a consumer, to deliver them again
+   * after a delay. Returns how many of the given events the consumer held when their turn came.
    */
-  public int release(Caller caller, String name, String consumer, long position, long delayMillis)
+  public int release(
+      Caller caller, String name, String consumer, long delayMillis, long... positions)
       throws IOException {
     return change(
         caller,
         name,
         (state, bytesMax) -> {
-          PendingEvent event = state.heldOrDelayed(consumer, position, clock.millis());
-          if (event == null) {
-            return 0;
+          long now = clock.millis();
+          int count = 0;
+          for (long position : sorted(positions)) {
+            PendingEvent event = state.heldOrDelayed(consumer, position, now);
+            if (event != null) {
+              state.releaseAfter(event, now, bytesMax);
+              if (!state.parkIfExhausted(event, bytesMax)) {
+                state.put(event.released(now + delayMillis));
+              }
+              count++;
+            }
           }
-          state.releaseAfter(event, clock.millis(), bytesMax);
-          if (!state.parkIfExhausted(event, bytesMax)) {
-            state.put(event.released(clock.millis() + delayMillis));
-          }
-          return 1;
+          return count;
         });
   }
 
-  /** Parks an event at once. Returns 1, or 0 if the consumer does not hold it. */
-  public int park(Caller caller, String name, String consumer, long position) throws IOException {
+  /**
+   * Parks events at once, and returns how many of them the consumer held. The limit is checked only
+   * before the first, so that a call parks all of them or none.
+   */
+  public int park(Caller caller, String name, String consumer, long... positions)
+      throws IOException {
     return change(
         caller,
         name,
         (state, bytesMax) -> {
-          PendingEvent event = state.heldOrDelayed(consumer, position, clock.millis());
-          if (event == null) {
-            return 0;
-          } else if (!state.canPark(bytesMax)) {
-            throw new GroupException(
-                "ERR too many events are parked; use EVENT.GROUP REPLAY or DISCARD");
+          int count = 0;
+          for (long position : sorted(positions)) {
+            PendingEvent event = state.heldOrDelayed(consumer, position, clock.millis());
+            if (event != null) {
+              if (count++ == 0 && !state.canPark(bytesMax)) {
+                throw new GroupException(
+                    "ERR too many events are parked; use EVENT.GROUP REPLAY or DISCARD");
+              }
+              state.park(event);
+            }
           }
-          state.park(event);
-          return 1;
+          return count;
         });
+  }
+
+  private static long[] sorted(long[] positions) {
+    return Arrays.stream(positions).sorted().distinct().toArray();
   }
 
   /**
@@ -431,7 +447,7 @@ public final class EventGroups {
    */
   public int unpark(Caller caller, String name, long[] positions, boolean replays)
       throws IOException {
-    long[] sorted = Arrays.stream(positions).sorted().toArray();
+    long[] sorted = sorted(positions);
     return change(
         caller,
         name,

@@ -103,7 +103,7 @@ record ConsumerOperation(
           new ConsumerOperation(
               "Nack",
               "POST /groups/:group/nack",
-              "EVENT.NACK group consumer position DELAY=delayMillis PARK?park",
+              "EVENT.NACK group consumer positions DELAY=delayMillis PARK?park",
               ConsumerOperation::count),
           new ConsumerOperation(
               "ListPending",

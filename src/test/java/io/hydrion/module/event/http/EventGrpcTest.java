@@ -253,8 +253,7 @@ class EventGrpcTest {
     assertThat(onGroup("ListPending")).contains("consumer: \"w\"");
     assertThat(onGroup("Extend", "consumer", "w", "positions", List.of(2L))).contains("count: 1");
     assertThat(onGroup("Ack", "consumer", "w", "positions", List.of(2L))).contains("count: 1");
-    onGroup("Nack", "consumer", "w", "position", 0L, "park", true);
-    onGroup("Nack", "consumer", "w", "position", 1L, "park", true);
+    onGroup("Nack", "consumer", "w", "positions", List.of(0L, 1L), "park", true);
     assertThat(call("ListGroups").toString())
         .contains("timeout_millis: 600000", "max_deliveries: 3", "parked: 2");
     assertThat(onGroup("ListParked", "from", 1L)).contains("\"b\"").doesNotContain("\"a\"");

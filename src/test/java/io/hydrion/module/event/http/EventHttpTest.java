@@ -206,7 +206,7 @@ class EventHttpTest {
     String worker = "{\"consumer\":\"w\"";
     assertThat(http.post("/groups/g/read?format=json", worker + "}"))
         .contains("\"json\":[1]", "\"deliveries\":1");
-    assertThat(http.post("/groups/g/nack", worker + ",\"position\":0,\"park\":true}"))
+    assertThat(http.post("/groups/g/nack", worker + ",\"positions\":[0],\"park\":true}"))
         .isEqualTo("200 {\"count\":1}");
     assertThat(http.post("/groups/g/discard", "{\"all\":true}", "origin", "https://example.com"))
         .startsWith("403 ");

@@ -202,6 +202,19 @@ class GroupCommandsTest {
   }
 
   @Test
+  void nack_takesSeveralPositions_andCountsTheFirstOfEachStream() throws IOException {
+    run("EVENT.APPEND a x EVENT x");
+    run("EVENT.APPEND b x EVENT x");
+    run("EVENT.APPEND c x EVENT x");
+    run("EVENT.GROUP CREATE g");
+    run("EVENT.READGROUP g w");
+    assertThat(run("EVENT.NACK g w 3 1 0 0 99 DELAY 600000")).isEqualTo("2");
+    assertThat(run("EVENT.NACK g w 5 4 PARK")).isEqualTo("2");
+    assertThat(run("EVENT.GROUP INFO g")).contains("lag, 1, pending, 3, parked, 2");
+    assertThat(run("EVENT.NACK g w PARK")).startsWith("ERR value is not an integer");
+  }
+
+  @Test
   @Integration
   void info_reportsLagAndParkedEvents_evenIfNoWorkerReturnsAfterARestart() throws IOException {
     run("EVENT.APPEND a x" + " EVENT x".repeat(5));

@@ -29,11 +29,13 @@ import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests consumer groups on a simulated disk: their order, their bounds, and their records. */
 class EventGroupsTest {
@@ -88,7 +90,7 @@ class EventGroupsTest {
   }
 
   private int nack(String consumer, Event event, long delayMillis) throws IOException {
-    return groups.release(INTERNAL, "g", consumer, event.position(), delayMillis);
+    return groups.release(INTERNAL, "g", consumer, delayMillis, event.position());
   }
 
   private static long[] positions(List<Event> events) {
@@ -206,7 +208,7 @@ class EventGroupsTest {
     boolean holds = known.holder.equals(consumer) && event.version() < known.heldTo;
     assertThat(
             fails
-                ? groups.release(INTERNAL, "g", consumer, event.position(), 0)
+                ? groups.release(INTERNAL, "g", consumer, 0, event.position())
                 : ack(consumer, List.of(event)))
         .isEqualTo(holds ? 1 : 0);
     if (holds && fails) {
@@ -283,7 +285,7 @@ class EventGroupsTest {
       } else if (fails || isStuck) {
         givenBack.add(key);
         long delay = isStuck ? GroupSettings.MILLIS_MAX : 0;
-        assertThat(groups.release(INTERNAL, group, "c", event.position(), delay)).isOne();
+        assertThat(groups.release(INTERNAL, group, "c", delay, event.position())).isOne();
       } else {
         assertThat(groups.acknowledge(INTERNAL, group, "c", positions(List.of(event)))).isOne();
         handled.merge(key, 1L, Long::sum);
@@ -341,26 +343,32 @@ class EventGroupsTest {
   }
 
   /** The rate is counted in calls, each of which is a round trip and waits for the disk. */
-  @Test
-  void onePercentOfTransientFailures_costsLessThanHalfOfTheRate() throws IOException {
-    int events = 3000;
+  @ParameterizedTest
+  @ValueSource(ints = {100, 1000})
+  void onePercentOfTransientFailures_costsLessThanHalfOfTheRate(int count) throws IOException {
+    int events = 10_000;
     create(null, "", 10);
     for (int i = 0; i < events / 10; i++) {
-      append("s" + i % 100, 10);
+      append("s" + i % 500, 10);
     }
     int calls = 0;
-    for (Delivery reply; !(reply = deliver("c", 100)).events().isEmpty(); calls += 2) {
-      for (int i = 0; i < reply.events().size(); i++) {
-        Event event = reply.events().get(i);
-        if (event.position() % 100 == 42 && reply.deliveries().get(i) == 1) {
-          calls += nack("c", event, 0);
-        }
+    for (Delivery each; !(each = deliver("c", count)).events().isEmpty(); calls += 2) {
+      Delivery reply = each;
+      long[] failed =
+          IntStream.range(0, reply.events().size())
+              .filter(i -> reply.deliveries().get(i) == 1)
+              .mapToLong(i -> reply.events().get(i).position())
+              .filter(position -> position % 100 == 42)
+              .toArray();
+      if (failed.length > 0) {
+        assertThat(groups.release(INTERNAL, "g", "c", 0, failed)).isPositive();
+        calls++;
       }
       ack("c", reply.events());
     }
     assertThat(status().acknowledged()).isEqualTo(events);
-    int callsWithoutFailures = 2 * events / 100;
-    assertThat(calls).isBetween(callsWithoutFailures + events / 100, 2 * callsWithoutFailures);
+    int callsWithoutFailures = 2 * events / count;
+    assertThat(calls).isBetween(callsWithoutFailures + events / count, 2 * callsWithoutFailures);
   }
 
   @Test
@@ -547,7 +555,7 @@ class EventGroupsTest {
     append("a", 1);
     append("b", 1);
     for (int i = 0; i < 2; i++) {
-      groups.release(INTERNAL, "g", "c", read("c", 1).getFirst().position(), 0);
+      groups.release(INTERNAL, "g", "c", 0, read("c", 1).getFirst().position());
     }
     assertThat(names(read("c", 1))).containsExactly("b0");
   }
