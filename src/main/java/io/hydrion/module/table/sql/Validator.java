@@ -84,6 +84,12 @@ final class Validator extends SqlValidatorImpl {
     types.checkPlanning();
     if (getValidatedNodeTypeIfKnown(node) == null) {
       inferParameters(scope, node);
+      if (node instanceof SqlCase choice) {
+        // Calcite needs these types now, but would infer them later if the CASE is an operand.
+        choice
+            .getWhenOperands()
+            .forEach(when -> inferUnknownTypes(types.of(Type.BOOL, true), scope, when));
+      }
       if (node instanceof SqlBasicCall sum
           && Operators.isArithmetic(sum)
           && (sum.getKind() == SqlKind.PLUS || sum.getKind() == SqlKind.MINUS)) {

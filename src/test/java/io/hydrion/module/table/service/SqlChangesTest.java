@@ -70,6 +70,16 @@ class SqlChangesTest extends StoreServers {
   }
 
   @Test
+  void parameterInTheConditionOfAnOperand_getsItsType() {
+    assertThat(
+            sql(
+                "t",
+                "SELECT SUM(CASE WHEN id = $1 THEN 8 END) / 4, MAX(NULLIF(id, $1)) + 1 FROM t",
+                "2"))
+        .isEqualTo("[[2, 2]]");
+  }
+
+  @Test
   void substring_needsTheTypeOfAParameter() {
     assertThat(sql("t", "SELECT SUBSTRING('abc' FROM $1)", "2")).contains("write $1::INT");
     assertThat(sql("t", "SELECT SUBSTRING('abc' FROM $1::INT), SUBSTR('abc', $1)", "2"))
