@@ -75,7 +75,7 @@ final class Accumulators {
       Cell cell = cells.get(i);
       String opcode = "red." + space + "." + cell.operation.atomic;
       loop.body
-          .unless(cell.isNull)
+          .unless(cell.isNull == null ? null : loop.body.opaque(cell.isNull))
           .emit(opcode, PtxCode.at(address, offset + i * stride), cell.value);
     }
   }

@@ -155,7 +155,8 @@ final class JoinTable {
     }
     code.place(probed);
     if (kind != JoinKind.LEFT) {
-      code.jumpIf(kind == JoinKind.ANTI ? "ne.s32" : "eq.s32", match, 0, pass.rejected());
+      pass.rejectIf(
+          code.predicate(kind == JoinKind.ANTI ? "setp.ne.s32" : "setp.eq.s32", match, 0));
     }
     if (matchesMax() > 1) {
       Label eachMatch = code.here();

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A GPU kernel in PTX, NVIDIA's portable assembly language, and the arguments of its next launch.
@@ -31,6 +32,7 @@ final class Kernel {
   private final List<PtxCode> sections = new ArrayList<>(List.of(loads));
   private final LongArrayList arguments = new LongArrayList();
   private final Map<String, Argument> named = new HashMap<>();
+  private @Nullable Register opaqueTrue;
   private int symbols;
   private int sharedBytes;
 
@@ -67,6 +69,14 @@ final class Kernel {
   Register constant(long value) {
     arguments.add(value);
     return loads.b64("ld.param.u64", PtxCode.at(PtxCode.ARGUMENTS, 8 * (arguments.size() - 1)));
+  }
+
+  /** Returns a predicate that is always true, which the compiler cannot know. */
+  Register opaqueTrue() {
+    if (opaqueTrue == null) {
+      opaqueTrue = loads.predicate("setp.ne.s64", constant(1), 0);
+    }
+    return opaqueTrue;
   }
 
   /** Returns the register of an argument whose value is {@link #set} before a launch. */

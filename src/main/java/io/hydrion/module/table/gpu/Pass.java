@@ -42,7 +42,7 @@ final class Pass implements Program.Sources {
     program = new Program(kernel, loop.body, this);
     rejected = loop.nextRow;
     if (groups.stream().anyMatch(group -> group.deleted().length > 0)) {
-      loop.body.when(loop.bit(group -> groups.get(group).deleted())).jump(rejected);
+      rejectIf(loop.bit(group -> groups.get(group).deleted()));
     }
     for (Pipeline.Step step : pipeline.steps()) {
       switch (step) {
@@ -63,16 +63,16 @@ final class Pass implements Program.Sources {
       if (!term.equals(Expressions.TRUE)) {
         KernelValue value = program.truth(term);
         if (value.isNull() != null) {
-          loop.body.when(value.isNull()).jump(rejected);
+          rejectIf(value.isNull());
         }
-        loop.body.unless(value.register()).jump(rejected);
+        rejectIf(loop.body.predicate("not.pred", value.register()));
       }
     }
   }
 
-  /** Returns where the code jumps to drop a row: to the next match of a join, or the next row. */
-  Label rejected() {
-    return rejected;
+  /** Emits the jump that drops a row: to the next match of a join, or to the next row. */
+  void rejectIf(Register predicate) {
+    loop.body.when(loop.body.opaque(predicate)).jump(rejected);
   }
 
   /**

@@ -36,6 +36,12 @@ final class Pipeline {
    */
   static final int MATCHES_MAX = 1024;
 
+  /**
+   * The maximum {@link Rewriter#size size} of an expression that is merged from nested projections.
+   * So it is no deeper than one that SQL accepts.
+   */
+  private static final int MERGED_MAX = 250;
+
   /** Computes the rows of a join's build side. */
   interface Executor {
     Result execute(Plan plan);
@@ -151,19 +157,41 @@ final class Pipeline {
    * Rewrites an expression over the plan's output columns in terms of the columns of the scanned
    * table and the build sides.
    */
-  Expression resolve(Expression e) {
+  Expression resolve(Expression e) throws UnsupportedException {
+    return resolve(e, columns);
+  }
+
+  /** Each of several nested projections can double an expression, so its size is checked first. */
+  private static Expression resolve(Expression e, List<Expression> columns)
+      throws UnsupportedException {
+    if (e instanceof Input input) {
+      return columns.get(input.column());
+    }
+    int size = Rewriter.size(e);
+    for (int input : Rewriter.inputs(e).toIntArray()) {
+      int growth = Rewriter.size(columns.get(input)) - 1;
+      size += growth;
+      if (growth > 0 && size > MERGED_MAX) {
+        throw new UnsupportedException("nested expressions of more than %d parts", MERGED_MAX);
+      }
+    }
     return Rewriter.fold(Rewriter.substitute(e, columns));
   }
 
-  private List<Expression> resolve(List<Expression> all, List<Expression> columns) {
-    return all.stream().map(e -> Rewriter.fold(Rewriter.substitute(e, columns))).toList();
+  private static List<Expression> resolve(List<Expression> all, List<Expression> columns)
+      throws UnsupportedException {
+    List<Expression> resolved = new ArrayList<>();
+    for (Expression e : all) {
+      resolved.add(resolve(e, columns));
+    }
+    return resolved;
   }
 
   private List<Expression> flatten(Plan plan) throws UnsupportedException {
     return switch (plan) {
       case Filter filter -> {
         List<Expression> below = flatten(filter.input());
-        steps.add(new Condition(resolve(List.of(filter.condition()), below).getFirst()));
+        steps.add(new Condition(resolve(filter.condition(), below)));
         yield below;
       }
       case Project project -> resolve(project.expressions(), flatten(project.input()));
@@ -199,7 +227,7 @@ final class Pipeline {
       both.add(new Input(sources++, right.fields().get(i).type()));
     }
     if (!isPlain) {
-      steps.add(new Condition(resolve(List.of(join.condition()), both).getFirst()));
+      steps.add(new Condition(resolve(join.condition(), both)));
     }
     return both;
   }

@@ -374,7 +374,7 @@ final class Program {
 
   private void flagIf(Register isZero, @Nullable Register isNull) {
     partialChecks += isUnused == null ? 0 : 1;
-    code.when(surely(isZero, either(isNull, isUnused)))
+    code.unless(code.opaque(not(surely(isZero, either(isNull, isUnused)))))
         .emit("red.global.max.u64", PtxCode.at(sources.divisionFlag(), 0), 1);
   }
 

@@ -118,6 +118,16 @@ final class PtxCode {
     return this;
   }
 
+  /**
+   * Returns a copy of a predicate that the compiler cannot prove to be true for any row. Whatever a
+   * query can make skip an atomic operation must depend on such a copy: for GPUs before Hopper,
+   * ptxas 13.0 crashes if it finds an atomic operation unreachable, as after {@code WHERE a NOT IN
+   * (1, NULL)}. The driver compiles inside the server's process.
+   */
+  Register opaque(Register skips) {
+    return predicate("and.pred", skips, kernel.opaqueTrue());
+  }
+
   void jump(Label to) {
     emit("bra", to);
   }

@@ -158,7 +158,7 @@ final class SortedRows {
     IntArrayList numbers = new IntArrayList();
     Kernel kernel = rows.kernel;
     long wanted = count > Long.MAX_VALUE - offset ? Long.MAX_VALUE : offset + count;
-    long[] bound = bound(launcher, wanted);
+    long[] bound = count == 0 ? null : bound(launcher, wanted);
     if (bound == null) {
       return new int[0];
     }
@@ -188,7 +188,7 @@ final class SortedRows {
       throws DeviceException, UnsupportedException {
     long[] bound = new long[rows.key.size()];
     Arrays.fill(bound, -1);
-    if (wanted > 0 && wanted <= (long) launcher.device().blocks(pipeline.rows()) * Device.BLOCK) {
+    if (wanted <= (long) launcher.device().blocks(pipeline.rows()) * Device.BLOCK) {
       Records best = minima.sorted(launcher, 0);
       if (best.size() == 0) {
         return null;

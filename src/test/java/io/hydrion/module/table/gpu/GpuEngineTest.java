@@ -307,6 +307,33 @@ class GpuEngineTest {
         .isEqualTo("CPU: more than 4000 instructions or 512 constants");
   }
 
+  /** {@code .ci/nightly gpu} gives these kernels to ptxas: see {@link PtxCode#opaque}. */
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "SELECT id FROM t WHERE x NOT IN (1, 2, NULL)",
+        "SELECT id FROM t WHERE NOT (x > x OR x = x)",
+        "SELECT id FROM t WHERE x + x IS NULL AND x * x IS NOT NULL",
+        "SELECT k, COUNT(*) FROM t WHERE x NOT IN (1, 2, NULL) GROUP BY k",
+        "SELECT k, COUNT(x * x) FROM t WHERE x + x IS NULL GROUP BY k"
+      })
+  void conditions_thatNoRowCanMeet(String text) {
+    assertSame(sql(text, numbers(300, i -> i % 7)));
+  }
+
+  /** As one expression, the first would have 2^40 parts, and the second would be 4,000 deep. */
+  @Test
+  void nestedProjections_thatWouldBeTooLargeTogether_areRefused() {
+    for (String step : List.of("(k + k) % 7", "ABS(-".repeat(50) + "k" + ")".repeat(50))) {
+      Plan plan = new Scan("t", numbers(10, i -> i));
+      for (int i = 0; i < 40; i++) {
+        plan = new Project(plan, List.of(ExpressionParser.parse(step, plan::column)), List.of("k"));
+      }
+      assertThat(engine.explain(plan, Query.unlimited(), Choice.GPU))
+          .isEqualTo("CPU: nested expressions of more than 250 parts");
+    }
+  }
+
   /** Few rows have matches, but each row could have 1,000. So a launch has at most 33,554 rows. */
   @Test
   void query_isCancelledBetweenLaunches() {

@@ -15,6 +15,7 @@ import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.time.Clock;
 import java.util.Random;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -51,17 +52,46 @@ class GpuExpressionsTest {
     "CAST(# AS DOUBLE PRECISION)"
   };
 
+  /** They have few columns, so that many combinations are always true or never true. */
+  private static final String[] CONDITION_LEAVES = {
+    "i > 0", "i <= 0", "i = i", "i + i IS NULL", "i IN (1, NULL)", "i * i > p", "d IN (0.5, NULL)"
+  };
+
+  private static final String[] CONDITION_FORMS = {
+    "# AND #", "# OR #", "NOT #", "# IS NULL", "# IS NOT TRUE", "# = #", "CASE WHEN # THEN # END"
+  };
+
+  /** Each has another atomic operation that its conditions can make unreachable. */
+  private static final String[] QUERIES = {
+    "SELECT n FROM t WHERE # AND #",
+    "SELECT born, COUNT(#), COUNT(i) FROM t WHERE # GROUP BY born ORDER BY born",
+    "SELECT n, COUNT(#), MAX(i) FROM t WHERE # GROUP BY n ORDER BY n",
+    "SELECT SUM(CASE WHEN # THEN i / n END) FROM t WHERE #",
+    "SELECT n FROM t WHERE # AND # ORDER BY n LIMIT 3",
+    "SELECT n FROM t WHERE # AND CASE WHEN # THEN i END IN (SELECT i FROM t)"
+  };
+
   private final Random random = new Random(TestSeed.get());
 
   @Test
   void randomExpressions_haveTheValuesAndErrorsOfTheCpu() {
+    compare(() -> "SELECT " + term(1 + random.nextInt(2), FORMS, LEAVES) + " FROM t");
+  }
+
+  /** {@code .ci/nightly gpu} gives these kernels to ptxas: see {@link PtxCode#opaque}. */
+  @Test
+  void randomConditions_selectTheRowsOfTheCpu() {
+    compare(() -> fill(QUERIES, () -> term(random.nextInt(3), CONDITION_FORMS, CONDITION_LEAVES)));
+  }
+
+  private void compare(Supplier<String> queries) {
     CudaDriver.install();
     Table table = table();
     int count = TestEffort.times(60);
     int compared = 0;
     try (GpuEngine engine = new GpuEngine(Clock.system())) {
       for (int i = 0; i < count; i++) {
-        String sql = "SELECT " + expression(1 + random.nextInt(2)) + " FROM t";
+        String sql = queries.get();
         Plan plan;
         try {
           plan = GpuEngineTest.sql(sql, table);
@@ -89,10 +119,12 @@ class GpuExpressionsTest {
     }
   }
 
-  private String expression(int depth) {
-    String[] choices = depth == 0 ? LEAVES : FORMS;
-    String form = choices[random.nextInt(choices.length)];
-    return "(" + OPERAND.matcher(form).replaceAll(operand -> expression(depth - 1)) + ")";
+  private String term(int depth, String[] forms, String[] leaves) {
+    return "(" + fill(depth == 0 ? leaves : forms, () -> term(depth - 1, forms, leaves)) + ")";
+  }
+
+  private String fill(String[] forms, Supplier<String> operands) {
+    return OPERAND.matcher(forms[random.nextInt(forms.length)]).replaceAll(found -> operands.get());
   }
 
   /** Only the column i has zeros, so that most divisions succeed. */

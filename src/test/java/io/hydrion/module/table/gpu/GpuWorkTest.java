@@ -47,6 +47,11 @@ class GpuWorkTest {
         .isLessThan(100);
   }
 
+  @Test
+  void limitOfZero_sortsNothing() {
+    assertThat(work.measure("SELECT * FROM t ORDER BY amount LIMIT 0").instructions()).isZero();
+  }
+
   @Nightly
   @ParameterizedTest
   @CsvSource({
