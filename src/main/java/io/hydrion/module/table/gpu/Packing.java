@@ -100,7 +100,7 @@ record Packing(Launcher launcher, boolean isDelta, long start) {
   long[] unpack(Longs packed) throws DeviceException, UnsupportedException {
     int size = packed.size();
     long to = launcher.memory().allocate(8L * size);
-    TileLoop loop = new TileLoop("unpackValues", new int[] {size});
+    TileLoop loop = new TileLoop("unpackValues", new int[] {size}, TileLoop.Coverage.ALL);
     Register value = ColumnReader.read(loop, List.of(Layout.of(packed)));
     loop.body.emit(
         "st.global.u64", loop.body.element(loop.kernel.constant(to), loop.row, 8), value);

@@ -7,6 +7,7 @@ import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.Rewriter;
 import io.hydrion.module.table.gpu.PtxCode.Label;
 import io.hydrion.module.table.gpu.PtxCode.Register;
+import io.hydrion.module.table.gpu.TileLoop.Coverage;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -35,9 +36,13 @@ final class Pass implements Program.Sources {
   private boolean mayDivideByZero;
 
   Pass(String name, Pipeline pipeline) throws UnsupportedException {
+    this(name, pipeline, Coverage.ALL);
+  }
+
+  Pass(String name, Pipeline pipeline, Coverage coverage) throws UnsupportedException {
     this.pipeline = pipeline;
     List<RowGroup> groups = pipeline.rowGroups();
-    loop = new TileLoop(name, groups.stream().mapToInt(RowGroup::size).toArray());
+    loop = new TileLoop(name, groups.stream().mapToInt(RowGroup::size).toArray(), coverage);
     kernel = loop.kernel;
     program = new Program(kernel, loop.body, this);
     rejected = loop.nextRow;

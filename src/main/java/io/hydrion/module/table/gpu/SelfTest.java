@@ -305,6 +305,10 @@ public final class SelfTest {
     Plan narrow = new Project(input, List.of(input.column("d"), input.column("id")), unnamed(2));
     Sort plan = new Sort(narrow, narrow.columns().stream().map(SortKey::descending).toList());
     SortedRows sorted = new SortedRows(plan, pipeline(narrow));
+    // A missing bound would not change the rows, but every such query would sort its whole table.
+    if (count < Long.MAX_VALUE && sorted.bound(launcher, count)[0] == -1) {
+      return false;
+    }
     int[] numbers = sorted.run(launcher, 0, count);
     return areEqual(onCpu(sorted.fetch(numbers, query)), onCpu(new Plan.Limit(plan, 0, count)));
   }

@@ -7,6 +7,7 @@ import io.hydrion.module.table.TableSnapshot;
 import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.gpu.PtxCode.Register;
+import io.hydrion.module.table.gpu.TileLoop.Coverage;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.plan.Plan.Sort;
@@ -17,15 +18,14 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Filters a table's rows on the GPU, and sorts them if there are sort keys. The GPU returns only
  * row numbers; the CPU engine then fetches the values.
  *
- * <p>The first k rows take two passes. In the first, each thread finds its own best row. The k-th
- * best of those is a bound for the result, so the second pass keeps only the few rows up to it.
- * Adjacent rows belong to different threads, so that also holds for a table that is sorted.
+ * <p>The first k rows take two passes. In the first, each thread finds its best row in a sample.
+ * The k-th best of those is a bound for the result, so the second pass keeps only the few rows up
+ * to it. Adjacent rows belong to different threads, so that also holds for a table that is sorted.
  */
 final class SortedRows {
   private static final int GROUP_WORDS = RowGroup.ROWS / Long.SIZE;
@@ -52,9 +52,9 @@ final class SortedRows {
     }
     rowBits = pipeline.rowBits();
     words = pipeline.rowGroups().size() * GROUP_WORDS;
-    rows = new KeyPass("selectRows");
+    rows = new KeyPass("selectRows", Coverage.ALL);
     rows.appendUpToBound();
-    minima = new KeyPass("findBestRows");
+    minima = new KeyPass("findBestRows", Coverage.SAMPLE);
     minima.appendMinimum();
   }
 
@@ -71,8 +71,8 @@ final class SortedRows {
     /** The number of bits in use, for each word of the key. */
     final IntList bits = new IntArrayList();
 
-    KeyPass(String name) throws UnsupportedException {
-      pass = new Pass(name, pipeline);
+    KeyPass(String name, Coverage coverage) throws UnsupportedException {
+      pass = new Pass(name, pipeline, coverage);
       kernel = pass.kernel;
       code = pass.loop.body;
       key.add(pass.rowNumber());
@@ -158,10 +158,10 @@ final class SortedRows {
     IntArrayList numbers = new IntArrayList();
     Kernel kernel = rows.kernel;
     long wanted = count > Long.MAX_VALUE - offset ? Long.MAX_VALUE : offset + count;
-    long[] bound = count == 0 ? null : bound(launcher, wanted);
-    if (bound == null) {
+    if (count == 0) {
       return new int[0];
     }
+    long[] bound = bound(launcher, wanted);
     for (int i = 0; i < bound.length; i++) {
       kernel.set("bound " + i, bound[i]);
     }
@@ -182,17 +182,14 @@ final class SortedRows {
   }
 
   /**
-   * Returns a key that the wanted number of first rows do not exceed, or null if there is no row.
+   * Returns a key that the wanted number of first rows do not exceed. Without a better one, it has
+   * all bits set.
    */
-  private long @Nullable [] bound(Launcher launcher, long wanted)
-      throws DeviceException, UnsupportedException {
+  long[] bound(Launcher launcher, long wanted) throws DeviceException, UnsupportedException {
     long[] bound = new long[rows.key.size()];
     Arrays.fill(bound, -1);
     if (wanted <= (long) launcher.device().blocks(pipeline.rows()) * Device.BLOCK) {
       Records best = minima.sorted(launcher, 0);
-      if (best.size() == 0) {
-        return null;
-      }
       if (best.size() >= wanted) {
         bound = best.download(launcher, wanted - 1, 1);
       }

@@ -47,8 +47,19 @@ final class TileLoop {
   /** The words of a descriptor: for each row group a Long, or an array whose address is wanted. */
   private final List<IntFunction<Object>> fields = new ArrayList<>();
 
+  /** Which rows a loop visits. */
+  enum Coverage {
+    ALL,
+
+    /**
+     * One row for each thread and tile. Its place moves from tile to tile, so that the sample does
+     * not miss a value that recurs at regular distances.
+     */
+    SAMPLE
+  }
+
   /** Creates the loop over row groups with these numbers of rows. */
-  TileLoop(String name, int[] sizes) {
+  TileLoop(String name, int[] sizes, Coverage coverage) {
     this.sizes = sizes;
     kernel = new Kernel(name);
     PtxCode head = kernel.sectionAfter(kernel.start);
@@ -74,12 +85,18 @@ final class TileLoop {
     Register size = head.b32("ld.global.nc.u32", PtxCode.at(descriptor, 0));
     Register last = head.b32("min.u32", size, head.b32("add.s32", first, Scratch.ROWS));
     row = head.b32("add.s32", first, kernel.thread);
+    if (coverage == Coverage.SAMPLE) {
+      Register place = head.b32("rem.u32", number, Scratch.ROWS / Device.BLOCK);
+      head.emit("mad.lo.s32", row, place, Device.BLOCK, row);
+    }
     head.jumpIf("ge.u32", row, last, nextTile);
 
     Label eachRow = body.here();
     end.place(nextRow);
-    end.emit("add.s32", row, row, Device.BLOCK);
-    end.jumpIf("lt.u32", row, last, eachRow);
+    if (coverage == Coverage.ALL) {
+      end.emit("add.s32", row, row, Device.BLOCK);
+      end.jumpIf("lt.u32", row, last, eachRow);
+    }
     end.place(nextTile);
     end.emit("add.s32", number, number, blocks);
     end.jump(eachTile);

@@ -16,6 +16,7 @@ import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
+import io.hydrion.module.table.TableSnapshot;
 import io.hydrion.module.table.TableTest;
 import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
@@ -247,15 +248,23 @@ class GpuEngineTest {
   void columns_withSeveralEncodings() {
     long[] ranges = {1, 9, 200, 60_000, 1 << 19, 1 << 30, 1L << 35, 1L << 45};
     Random random = new Random(TestSeed.get());
-    Table.Successor table = Table.empty(NUMBERS).next();
+    List<Table> parts = new ArrayList<>();
     for (long range : ranges) {
       Table part = numbers(3000, i -> range == 1 ? i / 300 : random.nextLong(range) - range / 3);
-      Table plain = numbers(5, i -> i << 30);
-      for (RowGroup group : PlanTest.encoded(range == 9 ? plain : part).snapshot().groups()) {
-        table.insert(group.size(), group.segments());
-      }
+      parts.add(range == 9 ? numbers(5, i -> i << 30) : part);
     }
-    assertSameOrder(sql("SELECT k, x, d FROM t WHERE x > 0", table.finish()));
+    Table table = withRowGroups(parts);
+    assertSameOrder(sql("SELECT k, x, d FROM t WHERE x > 0", table));
+    assertSameOrder(sql("SELECT k, x, d FROM t ORDER BY k, x, d LIMIT 10", table));
+  }
+
+  /** Returns a table with one row group for each part. Inserting small parts would merge them. */
+  private static Table withRowGroups(List<Table> parts) {
+    List<RowGroup> groups =
+        parts.stream().map(part -> PlanTest.encoded(part).snapshot().groups().getFirst()).toList();
+    Table table = Table.of(new TableSnapshot(NUMBERS, groups));
+    assertThat(table.snapshot().groups()).hasSameSizeAs(parts);
+    return table;
   }
 
   // ---- bounds on kernels, launches and memory
@@ -363,13 +372,12 @@ class GpuEngineTest {
   @Test
   void tableLargerThanTheDevice_isScannedInParts() {
     assumeTrue(CudaDriver.isInterpreted(), "the interpreter can have less memory");
-    Table.Successor parts = Table.empty(NUMBERS).next();
-    parts.pin(true);
+    List<Table> groups = new ArrayList<>();
     for (int i = 0; i < 32; i++) {
-      RowGroup group =
-          PlanTest.encoded(numbers(10_000 + i, k -> k % 9 << 40)).snapshot().groups().getFirst();
-      parts.insert(group.size(), group.segments());
+      groups.add(numbers(10_000 + i, k -> k % 9 << 40));
     }
+    Table.Successor parts = withRowGroups(groups).next();
+    parts.pin(true);
     Table table = parts.finish();
     assertSame(pinned(1)); // lets the GPU's self-test run first
     CudaDriver.set("memory", table.memoryBytes() / 2);
@@ -378,7 +386,7 @@ class GpuEngineTest {
             "SELECT SUM(k), SUM(x), SUM(d), SUM(id) FROM t",
             "SELECT k, SUM(x), SUM(d), SUM(id) FROM t GROUP BY k ORDER BY k",
             "SELECT * FROM t WHERE x % 100 = 0",
-            "SELECT * FROM t ORDER BY x, d, k, id LIMIT 10")) {
+            "SELECT * FROM t WHERE d + k > 0 ORDER BY x, id LIMIT 10")) {
       assertSameOrder(sql(text, table));
     }
   }

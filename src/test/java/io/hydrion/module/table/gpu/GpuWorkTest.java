@@ -41,7 +41,15 @@ class GpuWorkTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"amount DESC, id", "id", "id DESC", "k, amount * 1e0 DESC, id"})
+  @ValueSource(
+      strings = {
+        "amount DESC, id",
+        "id",
+        "id DESC",
+        "k, amount * 1e0 DESC, id",
+        "id % 2048 DESC, id",
+        "NULLIF(amount, 3) * 1e0 DESC NULLS LAST, NULLIF(g, 3) * 1e0, id"
+      })
   void topTen_doesNotSortAllRows(String order) {
     assertThat(work.measure("SELECT * FROM t ORDER BY " + order + " LIMIT 10").instructions())
         .isLessThan(100);
