@@ -45,6 +45,19 @@ SELECT count(*), 1 AS Time, 2 AS "Time", 3 Total, count(*), max(ID)::text, 1 + 1
 SELECT id, id, t.id, *, CASE WHEN true THEN 1 END, CASE WHEN true THEN 1 ELSE id END, (id), -id, trim(s), trim(LEADING FROM s), ceiling(f), coalesce(id, 0) FROM t
 SELECT * FROM t a JOIN t b ON a.id = b.id, (SELECT count(*), count(*) FROM t) c
 SELECT (SELECT max(id) FROM t), (SELECT 1 AS one), (SELECT 1 + 1 two), (SELECT 1), EXISTS (SELECT 1), DATE '2026-01-01', sum(id) OVER () FROM t
+SELECT id FROM t WHERE EXISTS (SELECT 1 FROM (SELECT 2 AS "ID") u WHERE id = 2) -- refused
+SELECT (SELECT (SELECT id) FROM (SELECT 2 AS "ID") u) FROM t -- refused
+SELECT (SELECT count(*) FROM (SELECT 2 AS "ID") u JOIN (SELECT 1) v ON id = 2) FROM t -- refused
+SELECT (SELECT max(t.id) + count(*) FROM t "T") FROM t -- refused
+SELECT id, (SELECT "ID" AS id FROM (SELECT 2 AS "ID") u WHERE "ID" = t.id) FROM t
+SELECT a_name_of_more_than_sixty_three_bytes_which_postgresql_truncates_1.a_name_of_more_than_sixty_three_bytes_which_postgresql_truncates_2, 1 AS "üüüüüüüüüüüüüüüüüüüüüüüüüüüüüüü😁", 2 "a_name_of_more_than_sixty_three_bytes_which_postgresql_truncates.""B" FROM (SELECT id AS A_NAME_OF_MORE_THAN_SIXTY_THREE_BYTES_WHICH_POSTGRESQL_TRUNCATES FROM t) a_name_of_more_than_sixty_three_bytes_which_postgresql_truncates
+CREATE VIEW v AS SELECT id AS a_name_of_more_than_sixty_three_bytes_which_postgresql_truncates FROM t
+SELECT *, a_name_of_more_than_sixty_three_bytes_which_postgresql_truncates FROM v
+DROP VIEW v
+SELECT -id AS "ID" FROM t ORDER BY id
+SELECT -id AS "ID" FROM t ORDER BY "ID"
+SELECT DISTINCT id AS "ID", count(*) FROM t GROUP BY id HAVING id > 1 ORDER BY id DESC
+SELECT id / 9 AS "ID", count(*) FROM t GROUP BY id
 SELECT count FROM (SELECT count(*) FROM t) x ORDER BY count
 SELECT n::text FROM t ORDER BY n
 SELECT max(id), s FROM t GROUP BY s ORDER BY max
@@ -63,6 +76,7 @@ SELECT regexp_replace('abc', 'b', '[\&]')
 SELECT regexp_replace('abc', 'b', '\0') -- refused
 SELECT '{"a": 1e2}'::jsonb -> 'a' -- refused
 SELECT substring(b FROM 1) FROM t -- refused
+SELECT x'1f' -- refused
 SELECT N'a ' = 'a' -- refused
 SELECT regexp_matches('abc', 'b') -- refused
 SELECT 'a'::char(3) = 'a  ' -- refused
@@ -91,8 +105,13 @@ SELECT ts + INTERVAL '-1 2:00' DAY TO MINUTE FROM t -- refused
 -- Catalogs
 SELECT u.* FROM pg_namespace, unnest('{1,2}'::int[], '{a}'::text[]) WITH ORDINALITY u(a, b, n) WHERE nspname = 'public'
 SELECT concat(typbyval, NULL, 1), typbyval || 'x', typreceive::text FROM pg_type WHERE typname IN ('numeric', 'timestamp', 'int4')
+SELECT sum(typlen::int8) / 4, sum(typlen) / 4, (sum(typlen::int8) / 4)::int, pg_size_pretty(sum(typlen::int8)) FROM pg_type WHERE typname IN ('int2', 'int8')
+SELECT 'abc'::char(2), NULL::char(2), nspname AS a_name_of_more_than_sixty_three_bytes_which_postgresql_truncates FROM pg_namespace WHERE nspname = 'public'
+SELECT nspname::char(30) FROM pg_namespace -- refused
+SELECT 'a b'::char(2) = 'a' FROM pg_namespace -- refused
 
 -- Settings
+SHOW max_identifier_length
 SHOW TimeZone
 SELECT current_setting('jit'), set_config('jit', 'off', false)
 SET DateStyle = 'ISO, DMY'

@@ -3,6 +3,7 @@ package io.hydrion.module.table.catalog;
 import io.hydrion.module.table.catalog.CatalogSyntax.RelationName;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.module.table.sql.text.SqlLexer;
 import io.hydrion.module.table.sql.text.SqlToken;
 import io.hydrion.util.Bytes;
@@ -117,7 +118,7 @@ final class CatalogTokens {
     if (!peek(0).isName()) {
       throw unexpected();
     }
-    return new SqlLexer(next().text()).name();
+    return SourceText.truncate(new SqlLexer(next().text()).name());
   }
 
   RelationName qualifiedName() {

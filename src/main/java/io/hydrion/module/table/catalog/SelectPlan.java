@@ -163,7 +163,11 @@ final class SelectPlan {
           return compiler.keep(values.toArray());
         });
     arguments.set(0, compiler.read(aggregated, aggregates.size() - 1, value.type().array()));
-    return compiler.calls.compile(aggregate.call().name(), arguments, null);
+    Scalar result = compiler.calls.compile(aggregate.call().name(), arguments, null);
+    // Overloads don't tell the integer types apart, but only the sum of int8 is a numeric.
+    return aggregate.call().name().equals("sum") && value.type().equals(CatalogType.INT8)
+        ? compiler.calls.cast(result, CatalogType.NUMERIC)
+        : result;
   }
 
   Scalar rowNumber(RowNumber window) {

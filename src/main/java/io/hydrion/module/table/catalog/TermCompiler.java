@@ -91,10 +91,10 @@ final class TermCompiler {
   private Scalar cast(Cast cast, Scope scope) {
     List<Scalar> arguments = compile(cast.modifiers(), scope);
     arguments.addFirst(compiler.calls.cast(compile(cast.value(), scope), cast.type()));
+    String function = cast.type().name().equals("bpchar") ? "apply_char_length" : "apply_modifiers";
     return arguments.size() == 1
         ? arguments.getFirst()
-        : compiler.calls.cast(
-            compiler.calls.compile("apply_modifiers", arguments, null), cast.type());
+        : compiler.calls.cast(compiler.calls.compile(function, arguments, null), cast.type());
   }
 
   static SelectPlan selectFor(String function, @Nullable SelectPlan select) {

@@ -18,6 +18,8 @@ final class QueryProtocol {
   /** The object identifier of the type {@code unknown}. */
   private static final int UNKNOWN_TYPE = 705;
 
+  private static final int JSONB_TYPE = 3802;
+
   private final MessageChannel channel;
   private final PostgresSession session;
 
@@ -121,6 +123,11 @@ final class QueryProtocol {
     if (statements.size() > 1) {
       throw new PostgresException(
           SYNTAX_ERROR, "cannot insert multiple commands into a prepared statement");
+    }
+    if (IntStream.of(types).anyMatch(oid -> oid == JSONB_TYPE)) {
+      throw new PostgresException(
+          PostgresException.NOT_SUPPORTED,
+          "there is no JSONB, which would reformat the text: pass the parameter as a text");
     }
     session.addStatement(name, new PreparedSql(statements.getFirst(), types));
     channel.begin('1').end();

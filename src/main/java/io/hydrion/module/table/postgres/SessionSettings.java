@@ -6,9 +6,9 @@ import static io.hydrion.module.table.postgres.PostgresException.UNKNOWN_SETTING
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.execution.session.Session;
-import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.TimeSettings;
 import io.hydrion.module.table.data.TimeZones;
+import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.util.Bytes;
 import java.util.HashMap;
 import java.util.List;
@@ -64,7 +64,7 @@ final class SessionSettings {
           fixed("jit", "off"),
           fixed("lc_collate", "C"),
           fixed("lock_timeout", "0"),
-          fixed("max_identifier_length", Integer.toString(Schema.NAME_MAX)),
+          fixed("max_identifier_length", Integer.toString(SourceText.NAME_BYTES_MAX)),
           fixed("max_index_keys", "1"),
           variable("search_path", "public", "(.*[ ,\"])?public([ ,\"].*)?"),
           fixed("server_encoding", "UTF8"),

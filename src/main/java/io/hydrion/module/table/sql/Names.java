@@ -52,15 +52,26 @@ final class Names {
    * expression prefers a column.
    */
   SqlNode sortKey(SqlNode key) {
-    return withoutDirection(key) instanceof SqlIdentifier name && isSelected(name.names.getLast())
+    return withoutDirection(key) instanceof SqlIdentifier name && meansAlias(name.names.getLast())
         ? key
         : qualify(key);
   }
 
+  /** An alias in another letter case does not hide a column that has the exact name. */
+  private boolean meansAlias(String name) {
+    return from.all().stream().map(FromColumns.Column::name).anyMatch(name::equals)
+        ? aliases().anyMatch(name::equals)
+        : isSelected(name);
+  }
+
   private boolean isSelected(String name) {
+    return aliases().anyMatch(name::equalsIgnoreCase);
+  }
+
+  private Stream<String> aliases() {
     return scope.getNode().getSelectList().stream()
         .map(SqlValidatorUtil::alias)
-        .anyMatch(name::equalsIgnoreCase);
+        .filter(Objects::nonNull);
   }
 
   static SqlNode withoutDirection(SqlNode key) {

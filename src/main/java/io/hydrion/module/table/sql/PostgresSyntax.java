@@ -50,13 +50,16 @@ final class PostgresSyntax {
     }
   }
 
-  /** Marks {@code 2.} as a decimal, and refuses {@code N'text'}, which is a CHAR. */
+  /** Marks {@code 2.} as a decimal, and refuses the literals of CHAR and of bit strings. */
   private static void literal(Token token) {
     if (token.kind == SqlBabelParserImpl.DECIMAL_NUMERIC_LITERAL && token.image.endsWith(".")) {
       token.kind = SqlBabelParserImpl.APPROX_NUMERIC_LITERAL;
       token.image += "e0";
     } else if (token.kind == SqlBabelParserImpl.PREFIXED_STRING_LITERAL) {
       throw Scalars.unsupported(token.image);
+    } else if (token.kind == SqlBabelParserImpl.BINARY_STRING_LITERAL) {
+      throw SqlState.FEATURE_NOT_SUPPORTED.error(
+          "there are no bit strings such as X'1f': write bytes as '\\x1f'::BYTEA");
     }
   }
 

@@ -192,7 +192,7 @@ public final class Sql {
   private static Statement prepare(
       String text, Map<String, Scan> tables, Map<Integer, Type> declared, Runnable check) {
     try {
-      return Planner.plan(SourceText.normalize(text), tables, declared, check);
+      return Planner.plan(SourceText.normalize(text, tables.values()), tables, declared, check);
     } catch (NoClassDefFoundError e) {
       throw TableException.invalid("%s", OptionalDependency.SQL.neededBy("SQL"));
     }

@@ -15,6 +15,7 @@ import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.apache.calcite.rel.type.RelDataType;
+import org.apache.calcite.sql.JoinConditionType;
 import org.apache.calcite.sql.SqlBasicCall;
 import org.apache.calcite.sql.SqlCall;
 import org.apache.calcite.sql.SqlCharStringLiteral;
@@ -356,6 +357,10 @@ final class Validator extends SqlValidatorImpl {
    */
   @Override
   protected void validateWhereClause(SqlSelect select) {
+    select.getOperandList().stream()
+        .filter(clause -> clause != select.getFrom())
+        .forEach(
+            clause -> checkLetterCase(clause, Objects.requireNonNull(getRawSelectScope(select))));
     if (select.getWhere() != null) {
       select.setWhere(names(select).where(select.getWhere()));
     }
@@ -394,6 +399,40 @@ final class Validator extends SqlValidatorImpl {
       aliases.put(namespace, alias);
     }
     super.registerNamespace(scope, alias, namespace, forceNullable);
+  }
+
+  /**
+   * Refuses a name that PostgreSQL finds in an outer query, if a nearer column or table has it in
+   * another letter case. Calcite would take the nearer one.
+   */
+  private void checkLetterCase(@Nullable SqlNode node, SqlValidatorScope scope) {
+    if (!(node instanceof SqlIdentifier id)) {
+      Names.parts(node)
+          .limit(node != null && node.getKind() == SqlKind.AS ? 1 : Long.MAX_VALUE)
+          .forEach(part -> checkLetterCase(part, scope));
+      return;
+    }
+    types.checkPlanning();
+    String name = id.names.getFirst();
+    boolean isHidden = false;
+    for (var at = scope; at instanceof DelegatingScope inner; at = inner.getParent()) {
+      List<String> visible = new ArrayList<>();
+      if (inner instanceof ListScope from) {
+        for (SqlValidatorNamespace table : from.getChildren()) {
+          visible.addAll(
+              id.names.size() == 1 ? table.getRowType().getFieldNames() : List.of(alias(table)));
+        }
+      }
+      if (visible.contains(name)) {
+        if (isHidden) {
+          throw TableException.invalid(
+              "'%s' and a name in the subquery differ only in letter case: use table aliases",
+              name);
+        }
+        return;
+      }
+      isHidden |= visible.stream().anyMatch(name::equalsIgnoreCase);
+    }
   }
 
   private static String folded(SqlIdentifier name) {
@@ -438,7 +477,11 @@ final class Validator extends SqlValidatorImpl {
 
   @Override
   protected void validateJoin(SqlJoin join, SqlValidatorScope scope) {
+    SqlNode condition = join.getCondition(); // validation replaces it by a qualified copy
     super.validateJoin(join, scope);
+    if (join.getConditionType() == JoinConditionType.ON) {
+      checkLetterCase(condition, getJoinScope(join));
+    }
     for (String column : commonColumns(join)) {
       boolean padsLeft = join.getJoinType().generatesNullsOnLeft();
       checkCommonColumn(column, join.getLeft(), padsLeft);

@@ -78,7 +78,7 @@ public final class ColumnType<V> {
     return switch (stored.kind()) {
       case I32, I64, DECIMAL -> text(bytes);
       case TEXT, DATE -> quoted;
-      case BYTES -> "X'" + HexFormat.of().formatHex(bytes) + "'";
+      case BYTES -> "CAST('\\x" + HexFormat.of().formatHex(bytes) + "' AS BYTES)";
       default -> "CAST(" + quoted + " AS " + stored + ")";
     };
   }

@@ -322,6 +322,8 @@ FUNCTION pg_database_size(any) int8 AS (SELECT sum(bytes) FROM hydrion.relations
 FUNCTION pg_size_pretty(int8) text AS CASE WHEN $1 < 10240 THEN $1 || ' bytes'
   WHEN $1 >> 10 < 10240 THEN (($1 >> 9) + 1) / 2 || ' kB'
   WHEN $1 >> 20 < 10240 THEN (($1 >> 19) + 1) / 2 || ' MB' ELSE (($1 >> 29) + 1) / 2 || ' GB' END;
+FUNCTION pg_size_pretty(numeric) text AS CASE WHEN $1 <> $1::int8
+  THEN raise('pg_size_pretty() takes a whole number') ELSE pg_size_pretty($1::int8) END;
 
 -- These describe things that Hydrion lacks. PostgreSQL also answers NULL for a missing object.
 FUNCTION obj_description, pg_get_constraintdef, pg_get_triggerdef, pg_get_ruledef,
@@ -356,6 +358,8 @@ FUNCTION round(numeric, int4) numeric AS round($1 * ('1e' || $2)::numeric) / ('1
 -- Casts to varchar(n) and numeric(p, s) call these.
 FUNCTION apply_modifiers(text, int4) text AS left($1, $2);
 FUNCTION apply_modifiers(numeric, int4, int4) numeric AS round($1, $3);
+FUNCTION apply_char_length(text, int4) text AS CASE WHEN length($1) < $2 OR left($1, $2) LIKE '% '
+  THEN raise('a CHAR(n) cannot be padded with spaces: use VARCHAR(n)') ELSE left($1, $2) END;
 
 -- ---- Aggregates
 

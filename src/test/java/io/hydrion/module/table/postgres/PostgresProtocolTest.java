@@ -96,6 +96,35 @@ class PostgresProtocolTest extends PostgresFixture {
   }
 
   @Test
+  void parameter_thatPostgreSqlWouldRewrite_isRefused() throws IOException {
+    assertThat(client.send('P', "", "SELECT $1 -> 'a'", ONE, 3802).sync()).isEqualTo("E0A000 ZI");
+    assertThat(client.lastError).contains("JSONB");
+
+    client.send('P', "", "SELECT length($1::bytea)", NONE);
+    client.send('B', "", "", NONE, ONE, 4, Bytes.of("\\101"), NONE);
+    assertThat(client.send('E', "", 0).sync()).isEqualTo("1 2 E22P02 ZI");
+    assertThat(client.lastError).contains("no escapes");
+  }
+
+  @Test
+  void longName_isReachableButNotCreated() throws IOException {
+    String name = "n".repeat(64);
+    for (String create :
+        new String[] {
+          "TABLE # (n int)", "TABLE u (# int)", "TABLE # AS SELECT 1", "VIEW # AS SELECT 1"
+        }) {
+      check("CREATE " + create.replace("#", name), "E0A000 ZI");
+      assertThat(client.lastError).contains("longer than 63 bytes");
+    }
+    command("TABLE.CREATE", name + "t", "SCHEMA", "2", name + "a", "I32", name + "B", "I32");
+    check(
+        ("INSERT INTO #t (#a, #b) VALUES (1, 2); UPDATE #t SET #a = #t.#b + 1;"
+                + " CREATE VIEW v AS SELECT * FROM #t; SELECT #t.#a, v.#b FROM #t, v")
+            .replace("#", name),
+        "<INSERT 0 1> <UPDATE 1> <CREATE VIEW> T [3, 2] <SELECT 1> ZI");
+  }
+
+  @Test
   void change_runsOnlyAtItsFirstExecute() throws IOException {
     String insert = "INSERT INTO t VALUES (4, 'b')";
     assertThat(client.bind("", insert).send('D', 'S', "").send('D', 'P', "").sync())

@@ -194,7 +194,8 @@ class LookUpTest {
         .isEqualTo(
             outcome(
                 () ->
-                    Planner.plan(SourceText.normalize(sql), tables, Map.of(), () -> {})
+                    Planner.plan(
+                            SourceText.normalize(sql, tables.values()), tables, Map.of(), () -> {})
                         .plan(tables, Parameters.of(List.of()), 0)));
     return true;
   }

@@ -177,7 +177,7 @@ final class ChangeParser {
     if (ifExists == IfExists.FAIL && in.accept("IF", "NOT", "EXISTS")) {
       ifExists = IfExists.KEEP;
     }
-    String table = table();
+    String table = SourceText.checkNewName(table());
     if (in.accept("AS")) {
       return new SqlChange.Create(table, ifExists, query());
     }
@@ -190,7 +190,7 @@ final class ChangeParser {
     if (in.isAt("LIKE") || in.isAt("CONSTRAINT") || in.peek(1).is("KEY") || in.peek(1).is("(")) {
       throw unexpected("a column");
     }
-    String name = in.name();
+    String name = SourceText.checkNewName(in.name());
     String written = TypeNames.read(in);
     Type type = TypeNames.ofColumn(written);
     boolean hasDictionary = in.accept("DICT");

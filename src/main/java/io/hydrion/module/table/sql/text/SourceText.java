@@ -10,12 +10,19 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Utf8;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.expression.Expression.Literal;
+import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
+import java.nio.ByteBuffer;
+import java.nio.CharBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,6 +32,9 @@ import org.jspecify.annotations.Nullable;
 public final class SourceText {
   /** The longest query, in characters. */
   public static final int LENGTH_MAX = 1 << 16;
+
+  /** The length to which PostgreSQL truncates a name, in bytes of UTF-8. */
+  public static final int NAME_BYTES_MAX = 63;
 
   private static final Pattern HEX = Pattern.compile("\\\\x\\p{XDigit}*+");
 
@@ -44,20 +54,52 @@ public final class SourceText {
   /**
    * Puts unquoted names in lower case, and replaces comments by blanks, and all forms of strings by
    * the standard one. Calcite lacks dollar quotes, fails to find the end of some comments, and
-   * mistakes others for optimizer hints.
+   * mistakes others for optimizer hints. Also truncates long names, except those of the tables and
+   * their columns, which may come from commands and files.
    *
    * @throws TableException for a comment or a string that would be misread
    */
-  public static String normalize(String text) {
+  public static String normalize(String text, Collection<Scan> tables) {
     StringBuilder plain = new StringBuilder();
     int end = 0;
     for (SqlToken token : SqlLexer.tokens(text)) {
       plain.append(blank(text.substring(end, token.start())));
       boolean isSpecial = token.kind() == SqlToken.Kind.STRING && !token.text().startsWith("'");
-      plain.append(isSpecial ? " '" + token.value().replace("'", "''") + "' " : token.folded());
+      String name = token.kind() == SqlToken.Kind.QUOTED_NAME ? token.value() : token.folded();
+      if (token.isName() && isLong(name) && tables.stream().noneMatch(table -> has(table, name))) {
+        plain.append(' ').append(SourceCall.quote(truncate(name))).append(' ');
+      } else {
+        plain.append(isSpecial ? " '" + token.value().replace("'", "''") + "' " : token.folded());
+      }
       end = token.end();
     }
     return plain.toString();
+  }
+
+  private static boolean has(Scan table, String name) {
+    return table.name().equalsIgnoreCase(name)
+        || table.schema().columns().stream()
+            .anyMatch(column -> column.name().equalsIgnoreCase(name));
+  }
+
+  private static boolean isLong(String name) {
+    return Bytes.utf8(name).length > NAME_BYTES_MAX;
+  }
+
+  /** Returns the whole characters of a name that fit into {@link #NAME_BYTES_MAX}. */
+  public static String truncate(String name) {
+    CharBuffer rest = CharBuffer.wrap(name);
+    StandardCharsets.UTF_8.newEncoder().encode(rest, ByteBuffer.allocate(NAME_BYTES_MAX), true);
+    return name.substring(0, rest.position());
+  }
+
+  /** Returns the name of a new table, view or column, unless PostgreSQL would truncate it. */
+  static String checkNewName(String name) {
+    if (isLong(name)) {
+      throw SqlState.FEATURE_NOT_SUPPORTED.error(
+          "the name '%s' is longer than %d bytes", Printable.abbreviate(name, 64), NAME_BYTES_MAX);
+    }
+    return name;
   }
 
   /** Replaces text by spaces, so that what follows keeps its line and column. */
@@ -72,18 +114,13 @@ public final class SourceText {
    *     hex format
    */
   public static Literal literal(String text, Type type, TimeSettings settings) {
-    if (type.equals(Type.BYTES) && text.contains("\\") && !isHex(text)) {
-      throw SqlState.INVALID_TEXT_REPRESENTATION.error(
-          "BYTES have no escapes: write them as '\\x5C41' or X'5C41'");
-    }
     return value(Bytes.utf8(text), type, settings);
   }
 
   /** Reads a literal or a parameter in our own text format, or as PostgreSQL's drivers write it. */
   static Literal value(byte[] text, Type type, TimeSettings settings) {
     if (type.equals(Type.BYTES)) {
-      String hex = text.length > 0 && text[0] == '\\' ? Bytes.string(text) : "";
-      return new Literal(type, isHex(hex) ? HexFormat.of().parseHex(hex, 2, hex.length()) : text);
+      return new Literal(type, bytes(text));
     }
     if (type.equals(Type.TEXT) && Utf8.isValid(text, 0, text.length)) {
       return new Literal(type, text);
@@ -122,7 +159,15 @@ public final class SourceText {
     return elements;
   }
 
-  private static boolean isHex(String text) {
-    return text.length() % 2 == 0 && HEX.matcher(text).matches();
+  private static byte[] bytes(byte[] text) {
+    if (IntStream.range(0, text.length).noneMatch(i -> text[i] == '\\')) {
+      return text;
+    }
+    String hex = Bytes.string(text);
+    if (hex.length() % 2 != 0 || !HEX.matcher(hex).matches()) {
+      throw SqlState.INVALID_TEXT_REPRESENTATION.error(
+          "BYTES have no escapes: write them as '\\x5C41', or declare the parameter's type");
+    }
+    return HexFormat.of().parseHex(hex, 2, hex.length());
   }
 }

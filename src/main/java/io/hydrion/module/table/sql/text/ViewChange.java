@@ -46,7 +46,7 @@ public sealed interface ViewChange {
         replaces
             ? IfExists.REPLACE
             : in.accept("IF", "NOT", "EXISTS") ? IfExists.KEEP : IfExists.FAIL;
-    String name = name(in);
+    String name = SourceText.checkNewName(name(in));
     List<String> columns = new ArrayList<>();
     if (in.accept("(")) {
       do {
