@@ -181,6 +181,29 @@ class RunningScriptTest {
   }
 
   @Test
+  void shortScript_thatIsSlowInAnErrorHandler_runsTheWholeHandler() throws Exception {
+    try (GatedServer server = new GatedServer(directory)) {
+      String script =
+          """
+          local ok, result = xpcall(function() error('failed') end, function()
+            redis.call('gate.pass')
+            return redis.call('incr', KEYS[1])
+          end)
+          return result
+          """;
+      TestSocket client = server.connect();
+      Gate gate = server.closeScriptGate();
+      client.send(new String[] {"EVAL", script, "1", "k"});
+      gate.awaitReached();
+      server.clock.advanceMillis(100);
+      server.awaitWatchdog();
+      gate.open();
+
+      assertThat(client.read()).isEqualTo(1L);
+    }
+  }
+
+  @Test
   void shortScript_thatIsSlowAfterAWrite_letsNewConnectionsGetBusy() throws Exception {
     try (GatedServer server = new GatedServer(directory, "busy-reply-threshold", "100")) {
       String script =

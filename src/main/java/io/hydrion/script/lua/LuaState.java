@@ -364,6 +364,7 @@ public final class LuaState {
     } catch (LuaError e) {
       depth = outerDepth;
       nested = outerNested;
+      checkInterrupt();
       return new Object[] {false, LuaString.of("error in error handling")};
     }
   }
