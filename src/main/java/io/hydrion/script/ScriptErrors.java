@@ -19,9 +19,7 @@ final class ScriptErrors {
 
   /** An error with a custom message, prefixed with the code ERR. */
   static LuaTable of(LuaState lua, String text) {
-    LuaTable table = lua.newTable(0, 2);
-    table.put(ERR, LuaString.of("ERR " + text));
-    return table;
+    return ofReply(lua, "ERR " + text);
   }
 
   /**
@@ -30,8 +28,8 @@ final class ScriptErrors {
    */
   static LuaTable ofReply(LuaState lua, String reply) {
     LuaTable table = lua.newTable(0, 2);
-    table.put(
-        ERR, LuaString.of(Printable.upToZero(reply).indexOf(' ') < 0 ? "ERR " + reply : reply));
+    String text = Printable.upToZero(reply).indexOf(' ') < 0 ? "ERR " + reply : reply;
+    table.put(ERR, lua.newString(LuaString.of(text).bytes()));
     return table;
   }
 

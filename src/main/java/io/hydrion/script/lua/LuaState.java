@@ -354,7 +354,7 @@ public final class LuaState {
     } catch (StackOverflowError e) {
       value = LuaString.of("stack overflow");
     } catch (LuaError e) {
-      value = e.value();
+      value = caught(e);
     }
     depth = outerDepth;
     nested = outerNested;
@@ -366,6 +366,19 @@ public final class LuaState {
       nested = outerNested;
       checkInterrupt();
       return new Object[] {false, LuaString.of("error in error handling")};
+    }
+  }
+
+  /**
+   * Returns the value of an error that the program catches. Messages are built without the state,
+   * so they are charged here, to a new string that lives only as long as the program keeps it.
+   */
+  public @Nullable Object caught(LuaError error) {
+    try {
+      Object value = error.value();
+      return value instanceof LuaString s && s.length() > 1 ? newString(s.bytes()) : value;
+    } catch (LuaError outOfMemory) {
+      return outOfMemory.value();
     }
   }
 

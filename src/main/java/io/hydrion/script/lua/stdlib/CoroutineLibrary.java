@@ -59,7 +59,7 @@ public final class CoroutineLibrary {
       return Values.prepend(true, coroutine.resume(rest));
     } catch (LuaError e) {
       state.checkInterrupt();
-      return new Object[] {false, e.value()};
+      return new Object[] {false, state.caught(e)};
     }
   }
 
