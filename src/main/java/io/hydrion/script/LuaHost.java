@@ -37,6 +37,7 @@ final class LuaHost {
   private final CommandCaller caller;
   private final MemoryBudget budget;
   private final RunningScripts running;
+  private final Rand48 random;
   private long preparedBytes;
 
   /** The program that is running, or null. Other threads read it to watch and kill the program. */
@@ -52,7 +53,8 @@ final class LuaHost {
       LuaMemory memory,
       RunningScripts running) {
     this.running = running;
-    lua = Sandbox.open(context.settings(), context.clock(), random, memory);
+    this.random = new Rand48(random);
+    lua = Sandbox.open(context.settings(), context.clock(), this.random, memory);
     budget = context.budget();
     caller = new CommandCaller(context, executor, lua);
     RedisLibrary.install(lua, caller);
@@ -138,6 +140,7 @@ final class LuaHost {
       boolean isNew = !(e.value() instanceof LuaTable table && ScriptErrors.isCounted(table));
       out.error(ScriptErrors.describe(e, run.name), isNew);
     } finally {
+      random.endRun();
       caller.end();
       current = null;
       running.end(run);

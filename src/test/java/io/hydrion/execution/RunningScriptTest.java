@@ -108,6 +108,24 @@ class RunningScriptTest {
     }
   }
 
+  @Test
+  void seededRandomNumbers_doNotDependOnOtherScripts() throws Exception {
+    try (GatedServer server = new GatedServer(directory)) {
+      String draw = " return math.random(1e9)";
+      Object first = server.control.call("EVAL", "math.randomseed(7)" + draw, "0");
+      Object second = server.control.call("EVAL", draw, "0");
+      Gate gate = server.closeScriptGate();
+      TestSocket client = server.connect();
+      client.send(new String[] {"EVAL", "math.randomseed(7)" + WAIT + draw, "0"});
+      gate.awaitReached();
+      server.control.call("EVAL", "math.randomseed(8)" + draw, "0");
+      gate.open();
+
+      assertThat(client.read()).isEqualTo(first);
+      assertThat(server.control.call("EVAL", draw, "0")).as("continues").isEqualTo(second);
+    }
+  }
+
   private static TestSocket logIn(GatedServer server) throws IOException {
     server.run("ACL SETUSER app on nopass ~app:* +eval +get +set +gate.pass +gate.write");
     TestSocket client = server.connect();
