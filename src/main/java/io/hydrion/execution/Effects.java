@@ -251,25 +251,39 @@ public final class Effects {
 
   /** Logs the removal of an expired hash field. */
   void deletedField(int inDatabase, Entry hash, ByteBuffer a, int off, int len) {
+    int before = replaceTargets(Journal.ALL);
     if (isKept) {
       begin(inDatabase, 3)
           .word("HDEL")
           .bytes(hash.keyBytes(), hash.keyOffset(), hash.keyLength())
           .bytes(a, off, len);
     }
+    replaceTargets(before);
   }
 
   /**
-   * Logs the deletion of an expired or evicted key.
+   * Logs the deletion of an expired or evicted key. Like that of a field, it ignores
+   * redis.set_repl: the server has decided it, and later effects depend on it.
    *
    * @param lazily the name of the setting that decides between UNLINK and DEL
    */
   void deleted(int inDatabase, Entry entry, Directive<Boolean> lazily) {
+    int before = replaceTargets(Journal.ALL);
     if (isKept) {
       begin(inDatabase, 2)
           .word(settings.get(lazily) ? "UNLINK" : "DEL")
           .bytes(entry.keyBytes(), entry.keyOffset(), entry.keyLength());
     }
+    replaceTargets(before);
+  }
+
+  /** Sets the destinations if they differ, and returns the previous ones. */
+  private int replaceTargets(int value) {
+    int before = targets;
+    if (value != before) {
+      setTargets(value);
+    }
+    return before;
   }
 
   /**

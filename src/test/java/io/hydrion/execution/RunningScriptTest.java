@@ -276,6 +276,33 @@ class RunningScriptTest {
     }
   }
 
+  /** Otherwise the replay would increment the expired value, and keep its time to live. */
+  @ParameterizedTest
+  @CsvSource({"REPL_NONE", "REPL_REPLICA"})
+  void expiry_whileAScriptHasTurnedOffTheLog_isLogged(String targets) throws Exception {
+    try (GatedServer server = new GatedServer(directory, "appendonly", "yes")) {
+      server.run("DEBUG SET-ACTIVE-EXPIRE 0");
+      server.run("SET key 5 PX 10");
+      server.run("HSETEX hash PX 10 FIELDS 1 f 5");
+      server.clock.advanceMillis(20);
+      String script =
+          """
+          redis.set_repl(redis.%s)
+          redis.call('get', 'key')
+          redis.call('hget', 'hash', 'f')
+          redis.call('set', 'unlogged', 1)
+          redis.set_repl(redis.REPL_ALL)
+          redis.call('incr', 'key')
+          redis.call('hincrby', 'hash', 'f', 1)
+          """;
+      server.control.call("EVAL", script.formatted(targets), "0");
+
+      assertThat(server.run("DEBUG LOADAOF")).isEqualTo("OK");
+      assertThat(server.run("MGET key unlogged")).isEqualTo("[1, null]");
+      assertThat(server.run("HGET hash f")).isEqualTo("1");
+    }
+  }
+
   /** Redis starts the second script, and reads the clock for it, after the slow one has ended. */
   @Test
   void undeclaredKey_setAfterWaitingForItsShard_getsItsWholeTimeToLive() throws Exception {
