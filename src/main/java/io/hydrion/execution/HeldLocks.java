@@ -65,6 +65,7 @@ public final class HeldLocks {
         worker.readClock();
       }
       hasUndeclaredPermit = true;
+      locks.setUndeclaredMillis(worker.expiryMillis());
     }
     if (!locks.tryLock(shards)) {
       try {

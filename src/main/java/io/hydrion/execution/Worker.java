@@ -296,8 +296,13 @@ public final class Worker implements MessageSender {
    * The time at which keys count as expired, in ms since the epoch. Unlike {@link #nowMillis}, it
    * never advances within a script, so no key expires between two of its commands.
    */
-  long expiryMillis() {
+  public long expiryMillis() {
     return expiryMillis;
+  }
+
+  /** Lets no key count as expired that was alive at the given time, until the clock is read. */
+  public void limitExpiry(long millis) {
+    expiryMillis = Math.min(nowMillis, millis);
   }
 
   // ---- running a client's batch

@@ -42,6 +42,8 @@ public final class ShardLocks {
   /** The shards whose lock the holder of the permit for undeclared keys is waiting for. */
   private volatile long wanted;
 
+  private volatile long undeclaredMillis = Long.MAX_VALUE;
+
   private volatile int stripes;
 
   ShardLocks(Shard[] shards) {
@@ -243,8 +245,22 @@ public final class ShardLocks {
     return undeclaredPermit.isHeld();
   }
 
+  /**
+   * The time at which the permit's holder sees the keys, in ms since the epoch, or {@link
+   * Long#MAX_VALUE}. It may still lock any shard, and expects the keys that were alive then.
+   */
+  public long undeclaredMillis() {
+    return undeclaredMillis;
+  }
+
+  /** Sets {@link #undeclaredMillis} until the caller releases the permit. */
+  public void setUndeclaredMillis(long millis) {
+    undeclaredMillis = millis;
+  }
+
   /** Releases the permit for undeclared keys. The shard locks must be released first. */
   public void endUndeclaredAccess() {
+    undeclaredMillis = Long.MAX_VALUE;
     undeclaredPermit.unlock();
   }
 

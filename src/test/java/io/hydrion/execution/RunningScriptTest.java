@@ -326,6 +326,29 @@ class RunningScriptTest {
   }
 
   @Test
+  void undeclaredKeys_thatBecomeDueDuringAScript_areRemovedAfterIt() throws Exception {
+    try (GatedServer server = new GatedServer(directory)) {
+      server.run("SET earlier 1 PX 10");
+      server.run("SET key 1 PX 100");
+      server.run("HSETEX hash PX 100 FIELDS 1 f 1");
+      server.run("DEBUG PAUSE-CRON 1");
+      server.clock.advanceMillis(50);
+      Gate gate = server.closeScriptGate();
+      TestSocket client = server.connect();
+      client.send(new String[] {"EVAL", WAIT + "return redis.call('exists', 'key', 'hash')", "0"});
+      gate.awaitReached();
+      server.clock.advanceMillis(100);
+      server.run("DEBUG PAUSE-CRON 0");
+      eventually(() -> assertThat(server.run("INFO stats")).doesNotContain("expired_keys:0"));
+      server.awaitWatchdog(); // the cycle, which runs on the same thread, has ended
+      gate.open();
+
+      assertThat(client.read()).isEqualTo(2L);
+      eventually(() -> assertThat(server.run("DBSIZE")).isEqualTo("0"));
+    }
+  }
+
+  @Test
   void clientPause_thatWaitsForAScript_lastsItsWholeTime() throws Exception {
     try (GatedServer server = new GatedServer(directory)) {
       Gate gate = server.holdShard("k");

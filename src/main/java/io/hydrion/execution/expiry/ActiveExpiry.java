@@ -42,6 +42,11 @@ public final class ActiveExpiry {
   private final Worker worker;
   private int nextShard;
 
+  /**
+   * Whether a script has kept a step since the last {@link #catchUp} from removing all due keys.
+   */
+  private boolean isHeldBack;
+
   /** For each shard, the task that visits it after a cycle has found it locked. */
   private final DeferrableTask[] visits;
 
@@ -153,12 +158,13 @@ public final class ActiveExpiry {
         0,
         () -> {
           long capped = timeCapReached;
+          isHeldBack = false;
           try {
             run(CYCLE_NANOS_MAX);
           } catch (RuntimeException | Error e) {
             isDone.completeExceptionally(e);
           }
-          if (Arrays.stream(visits).anyMatch(DeferrableTask::isDeferred)) {
+          if (isHeldBack || Arrays.stream(visits).anyMatch(DeferrableTask::isDeferred)) {
             timers.after(LOCKED_MILLIS, () -> isDone.complete(false));
           } else {
             isDone.complete(timeCapReached == capped);
@@ -297,7 +303,7 @@ public final class ActiveExpiry {
         (partition, db) ->
             partition
                 .scanner()
-                .expireDue(worker.nowMillis(), KEYS_PER_STEP, entry, db.signals()::expired);
+                .expireDue(worker.expiryMillis(), KEYS_PER_STEP, entry, db.signals()::expired);
     return step(shard, database, step) >= KEYS_PER_STEP;
   }
 
@@ -312,7 +318,7 @@ public final class ActiveExpiry {
             partition
                 .scanner()
                 .expireFieldsDue(
-                    worker.nowMillis(),
+                    worker.expiryMillis(),
                     FIELDS_PER_STEP,
                     entry,
                     hash -> db.sweep(hash, FIELDS_PER_STEP));
@@ -337,6 +343,9 @@ public final class ActiveExpiry {
         if (partition != null && isOn() && mayRun.test(flags)) {
           Database db = worker.request().db();
           db.select(database);
+          // Keep the keys that a running script may still lock and expects to be alive.
+          worker.limitExpiry(context.keyspace().locks().undeclaredMillis());
+          isHeldBack |= worker.expiryMillis() < worker.nowMillis();
           looked = step.run(partition, db);
         }
       }
