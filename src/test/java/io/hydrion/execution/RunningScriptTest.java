@@ -108,6 +108,24 @@ class RunningScriptTest {
     }
   }
 
+  @Test
+  void seededRandomNumbers_doNotDependOnOtherScripts() throws Exception {
+    try (GatedServer server = new GatedServer(directory)) {
+      String draw = " return math.random(1e9)";
+      Object first = server.control.call("EVAL", "math.randomseed(7)" + draw, "0");
+      Object second = server.control.call("EVAL", draw, "0");
+      Gate gate = server.closeScriptGate();
+      TestSocket client = server.connect();
+      client.send(new String[] {"EVAL", "math.randomseed(7)" + WAIT + draw, "0"});
+      gate.awaitReached();
+      server.control.call("EVAL", "math.randomseed(8)" + draw, "0");
+      gate.open();
+
+      assertThat(client.read()).isEqualTo(first);
+      assertThat(server.control.call("EVAL", draw, "0")).as("continues").isEqualTo(second);
+    }
+  }
+
   private static TestSocket logIn(GatedServer server) throws IOException {
     server.run("ACL SETUSER app on nopass ~app:* +eval +get +set +gate.pass +gate.write");
     TestSocket client = server.connect();
@@ -181,6 +199,29 @@ class RunningScriptTest {
   }
 
   @Test
+  void shortScript_thatIsSlowInAnErrorHandler_runsTheWholeHandler() throws Exception {
+    try (GatedServer server = new GatedServer(directory)) {
+      String script =
+          """
+          local ok, result = xpcall(function() error('failed') end, function()
+            redis.call('gate.pass')
+            return redis.call('incr', KEYS[1])
+          end)
+          return result
+          """;
+      TestSocket client = server.connect();
+      Gate gate = server.closeScriptGate();
+      client.send(new String[] {"EVAL", script, "1", "k"});
+      gate.awaitReached();
+      server.clock.advanceMillis(100);
+      server.awaitWatchdog();
+      gate.open();
+
+      assertThat(client.read()).isEqualTo(1L);
+    }
+  }
+
+  @Test
   void shortScript_thatIsSlowAfterAWrite_letsNewConnectionsGetBusy() throws Exception {
     try (GatedServer server = new GatedServer(directory, "busy-reply-threshold", "100")) {
       String script =
@@ -235,6 +276,33 @@ class RunningScriptTest {
     }
   }
 
+  /** Otherwise the replay would increment the expired value, and keep its time to live. */
+  @ParameterizedTest
+  @CsvSource({"REPL_NONE", "REPL_REPLICA"})
+  void expiry_whileAScriptHasTurnedOffTheLog_isLogged(String targets) throws Exception {
+    try (GatedServer server = new GatedServer(directory, "appendonly", "yes")) {
+      server.run("DEBUG SET-ACTIVE-EXPIRE 0");
+      server.run("SET key 5 PX 10");
+      server.run("HSETEX hash PX 10 FIELDS 1 f 5");
+      server.clock.advanceMillis(20);
+      String script =
+          """
+          redis.set_repl(redis.%s)
+          redis.call('get', 'key')
+          redis.call('hget', 'hash', 'f')
+          redis.call('set', 'unlogged', 1)
+          redis.set_repl(redis.REPL_ALL)
+          redis.call('incr', 'key')
+          redis.call('hincrby', 'hash', 'f', 1)
+          """;
+      server.control.call("EVAL", script.formatted(targets), "0");
+
+      assertThat(server.run("DEBUG LOADAOF")).isEqualTo("OK");
+      assertThat(server.run("MGET key unlogged")).isEqualTo("[1, null]");
+      assertThat(server.run("HGET hash f")).isEqualTo("1");
+    }
+  }
+
   /** Redis starts the second script, and reads the clock for it, after the slow one has ended. */
   @Test
   void undeclaredKey_setAfterWaitingForItsShard_getsItsWholeTimeToLive() throws Exception {
@@ -254,6 +322,29 @@ class RunningScriptTest {
       assertThat(first.read()).isEqualTo("OK");
       assertThat(server.connect().call(lock)).as("a second client gets the lock").isNull();
       assertThat(server.run("PTTL job:lock")).isEqualTo("1500");
+    }
+  }
+
+  @Test
+  void undeclaredKeys_thatBecomeDueDuringAScript_areRemovedAfterIt() throws Exception {
+    try (GatedServer server = new GatedServer(directory)) {
+      server.run("SET earlier 1 PX 10");
+      server.run("SET key 1 PX 100");
+      server.run("HSETEX hash PX 100 FIELDS 1 f 1");
+      server.run("DEBUG PAUSE-CRON 1");
+      server.clock.advanceMillis(50);
+      Gate gate = server.closeScriptGate();
+      TestSocket client = server.connect();
+      client.send(new String[] {"EVAL", WAIT + "return redis.call('exists', 'key', 'hash')", "0"});
+      gate.awaitReached();
+      server.clock.advanceMillis(100);
+      server.run("DEBUG PAUSE-CRON 0");
+      eventually(() -> assertThat(server.run("INFO stats")).doesNotContain("expired_keys:0"));
+      server.awaitWatchdog(); // the cycle, which runs on the same thread, has ended
+      gate.open();
+
+      assertThat(client.read()).isEqualTo(2L);
+      eventually(() -> assertThat(server.run("DBSIZE")).isEqualTo("0"));
     }
   }
 
