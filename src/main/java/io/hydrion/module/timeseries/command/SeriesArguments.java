@@ -68,6 +68,21 @@ final class SeriesArguments {
   }
 
   /**
+   * Like {@link #find}, for a command that may have labels. Some clients send options after the
+   * labels, always in upper case. Any other word there is a label's name or value.
+   */
+  static int option(Request request, int from, String word) {
+    boolean isAfterLabels = false;
+    for (int i = from; i < request.argc(); i++) {
+      if (request.is(i, word) && (!isAfterLabels || request.text(i).equals(Bytes.upper(word)))) {
+        return i;
+      }
+      isAfterLabels |= request.is(i, "labels");
+    }
+    return -1;
+  }
+
+  /**
    * Parses argument {@code i} as an integer. Fails with the given error if it is missing or
    * invalid.
    */
@@ -192,12 +207,12 @@ final class SeriesArguments {
    */
   static TimeSeries newSeries(Request request, int from) {
     Settings settings = request.settings();
-    int encoding = find(request, from, "encoding");
+    int encoding = option(request, from, "encoding");
     boolean isCompressed;
     if (encoding < 0) {
       isCompressed =
-          find(request, from, "uncompressed") < 0
-              && (find(request, from, "compressed") >= 0
+          option(request, from, "uncompressed") < 0
+              && (option(request, from, "compressed") >= 0
                   || settings.get(TimeSeriesModule.TS_ENCODING).equals("compressed"));
     } else {
       requireArity(request, encoding + 1 < request.argc());
@@ -220,22 +235,22 @@ final class SeriesArguments {
 
   /** Returns the {@code old} series options, overridden by any options in the arguments. */
   static SeriesOptions options(Request request, int from, SeriesOptions old) {
-    int at = find(request, from, "retention");
+    int at = option(request, from, "retention");
     long retention =
         at < 0 ? old.retentionMillis() : integer(request, at + 1, "Couldn't parse RETENTION");
     if (retention < 0) {
       throw new CommandError("TSDB: Couldn't parse RETENTION");
     }
-    at = find(request, from, "chunk_size");
+    at = option(request, from, "chunk_size");
     long size = at < 0 ? old.chunkBytes() : integer(request, at + 1, "Couldn't parse CHUNK_SIZE");
     require(
         size >= SeriesOptions.CHUNK_BYTES_MIN
             && size <= SeriesOptions.CHUNK_BYTES_MAX
             && size % 8 == 0,
         "CHUNK_SIZE value must be a multiple of 8 in the range [48 .. 1048576]");
-    at = find(request, from, "duplicate_policy");
+    at = option(request, from, "duplicate_policy");
     DuplicatePolicy policy = at < 0 ? old.policy() : policy(request, at + 1);
-    at = find(request, from, "ignore");
+    at = option(request, from, "ignore");
     String error = "Couldn't parse IGNORE";
     long millis = at < 0 ? old.ignoredMillis() : integer(request, at + 1, error);
     double difference = at < 0 ? old.ignoredDifference() : real(request, at + 2, error);

@@ -3,7 +3,7 @@ package io.hydrion.module.timeseries.command;
 import static io.hydrion.module.timeseries.command.SeriesArguments.LABELS;
 import static io.hydrion.module.timeseries.command.SeriesArguments.OPTIONS;
 import static io.hydrion.module.timeseries.command.SeriesArguments.error;
-import static io.hydrion.module.timeseries.command.SeriesArguments.find;
+import static io.hydrion.module.timeseries.command.SeriesArguments.option;
 import static io.hydrion.module.timeseries.command.SeriesArguments.require;
 import static io.hydrion.module.timeseries.command.SeriesArguments.requireArity;
 import static io.hydrion.module.timeseries.command.TimeSeriesModule.row;
@@ -133,7 +133,7 @@ final class SeriesWriteCommands {
       return;
     }
     TimeSeries series = series(request, entry);
-    int override = find(request, 4, "on_duplicate");
+    int override = option(request, 4, "on_duplicate");
     DuplicatePolicy policy =
         override < 0 ? series.options().policy() : SeriesArguments.policy(request, override + 1);
     if (!add(new SeriesLinks(context, request, 1), entry, series, time, value, policy)) {
@@ -282,7 +282,7 @@ final class SeriesWriteCommands {
 
   private void increment(Request request, RespWriter out, int sign) {
     double amount = sign * SeriesArguments.number(request, 2, "invalid increase/decrease value");
-    int at = find(request, 3, "timestamp");
+    int at = option(request, 3, "timestamp");
     require(at + 1 < request.argc(), "invalid timestamp");
     long time = at < 0 ? SeriesArguments.now(request) : SeriesArguments.time(request, at + 1);
     Entry entry = request.writeKey(1);

@@ -28,6 +28,25 @@ class SeriesCommandsTest extends SeriesServers {
   }
 
   @Test
+  void label_thatIsNamedLikeAnOption_isOnlyALabel() {
+    HydrionClient client = start("a").client();
+    script(
+        client,
+        """
+        TS.CREATE a LABELS retention 30 encoding utf8 mode ignore chunk_size 1 duplicate_policy x
+        TS.ALTER a LABELS retention 30; TS.MADD a 1000 1 a 2000 2
+        TS.DEL a - + => 2
+        TS.INCRBY b 1 LABELS timestamp 5
+        TS.DEL b 5 5 => 0
+        TS.ADD c 1 1 retention 30 LABELS on_duplicate last
+        TS.ADD c 1 2 LABELS on_duplicate last => -ERR TSDB: Error at upsert…
+        TS.ADD c 1 2 LABELS a b ON_DUPLICATE last => 1
+        TS.ADD c 100 1
+        TS.DEL c - + => 1
+        """);
+  }
+
+  @Test
   void badInput_getsItsError_andChangesNothing() {
     HydrionClient client = start("a").client();
     script(
