@@ -7,9 +7,10 @@ import io.hydrion.execution.Request;
 import io.hydrion.execution.query.QueryRunner;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.NoMemoryException;
-import io.hydrion.module.json.service.JsonValue;
 import io.hydrion.module.search.index.IndexSnapshot;
 import io.hydrion.module.search.index.SegmentView;
+import io.hydrion.module.search.schema.DocumentAnalysis;
+import io.hydrion.module.search.schema.DocumentContent;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -34,7 +35,7 @@ final class DocumentRemoval {
 
   private final Indexes indexes;
   private final Indexes.Registration registration;
-  private final boolean isJson;
+  private final LiveIndex live;
   private final Deque<SegmentView> segments;
   private final CommandHandler drop;
   private int document;
@@ -49,7 +50,7 @@ final class DocumentRemoval {
     this.indexes = indexes;
     this.registration = registration;
     this.drop = drop;
-    isJson = live.definition().options().isJson();
+    this.live = live;
     segments = new ArrayDeque<>(snapshot.segments());
   }
 
@@ -155,14 +156,29 @@ final class DocumentRemoval {
 
   private void delete(Request request, byte[] key) {
     Entry entry = new Entry().key(key, 0, key.length, request.keyspace().seed());
-    if (request.db().write(entry)
-        && entry.typeName().equals(isJson ? JsonValue.TYPE.name() : "hash")) {
+    // Other clients may have changed the key since the snapshot was taken.
+    boolean[] belongs = {false};
+    live.read(
+        key,
+        request.keyspace().shardOfSlot(entry.slot()),
+        request.now(),
+        content -> belongs[0] = content != null && passesFilter(key, content));
+    if (belongs[0] && request.db().write(entry)) {
       if (request.propagation().isLogged()
           && !request.worker().effects().tryReserve(key.length + 64L)) {
         throw NoMemoryException.forWork(key.length);
       }
       request.db().delete(entry, "del");
       request.propagation().effect(2).word("DEL").bytes(key);
+    }
+  }
+
+  private boolean passesFilter(byte[] key, DocumentContent content) {
+    try {
+      return live.definition().options().filter() == null
+          || DocumentAnalysis.read(live.definition(), key, content, () -> 1) != null;
+    } catch (CommandError e) {
+      return false; // the index would not take this document either
     }
   }
 

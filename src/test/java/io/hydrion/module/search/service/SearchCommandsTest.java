@@ -15,6 +15,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -247,6 +248,30 @@ class SearchCommandsTest extends SearchServers {
             .mapToDouble(reply -> Double.parseDouble(reply.getLast().toString()))
             .toArray();
     assertThat(scores[1]).isPositive().isEqualTo(2 * scores[0]);
+  }
+
+  @Test
+  @Integration
+  void dropWithDocuments_keepsKeysThatLeaveTheFilterMeanwhile() {
+    Hydrion server = start("a");
+    HydrionClient client = server.client();
+    check(client, "FT.CREATE i FILTER @state=='old' SCHEMA state TAG", "OK");
+    String fill = "for i = 1, 20000 do redis.call('HSET', i, 'state', 'old') end";
+    CommandTest.run(client, "EVAL", fill, "0");
+    assertThat(total(client, "i", "*")).isEqualTo(20_000);
+    CompletableFuture<?> drop =
+        CompletableFuture.runAsync(
+            () -> {
+              try (HydrionClient own = server.newClient()) {
+                check(own, "FT.DROPINDEX i DD", "OK");
+              }
+            });
+    long renewed = 0;
+    for (int key = 20_000; key > 0 && !drop.isDone(); key--, renewed++) {
+      run(client, "HSET " + key + " state new");
+    }
+    drop.join();
+    check(client, "DBSIZE", renewed);
   }
 
   @Test
