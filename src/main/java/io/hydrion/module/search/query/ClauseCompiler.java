@@ -14,6 +14,7 @@ import io.hydrion.module.search.schema.IndexField;
 import io.hydrion.module.search.schema.IndexTerms;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.algorithm.geo.GeoHash;
 import io.hydrion.util.algorithm.geo.GeoShape;
 import it.unimi.dsi.fastutil.longs.LongIterator;
 import it.unimi.dsi.fastutil.longs.LongSet;
@@ -351,7 +352,7 @@ final class ClauseCompiler {
 
   private ClauseMatcher circle(Clause.Circle circle, NumberColumn column, int size) {
     GeoShape shape = new GeoShape();
-    shape.center(circle.longitude(), circle.latitude());
+    shape.center(GeoHash.withinGrid(circle.longitude()), circle.latitude());
     shape.circle(circle.meters(), 1);
     shape.cover();
     BitSet found = newSet(size);

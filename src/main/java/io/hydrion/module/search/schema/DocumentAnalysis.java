@@ -473,7 +473,7 @@ public final class DocumentAnalysis {
     if (Double.isNaN(longitude + latitude) || !GeoHash.isValidPosition(longitude, latitude)) {
       throw invalid(field, "it is not a longitude and a latitude");
     }
-    return GeoHash.encode(longitude, latitude);
+    return GeoHash.encode(GeoHash.withinGrid(longitude), latitude);
   }
 
   private byte[] vector(IndexField field, SearchValue value) {

@@ -38,6 +38,11 @@ public final class GeoHash {
     return encode(longitude, latitude, STEPS);
   }
 
+  /** Turns the longitude 180, which lies outside the grid, into -180: the same meridian. */
+  public static double withinGrid(double longitude) {
+    return longitude == LONGITUDE_MAX ? -LONGITUDE_MAX : longitude;
+  }
+
   /**
    * Returns the geohash of the grid cell that contains a position, with {@code steps} bits per
    * coordinate.

@@ -275,6 +275,22 @@ class SearchCommandsTest extends SearchServers {
   }
 
   @Test
+  void place_onTheAntimeridian_isNearBothSides() {
+    play(
+        start("a").client(),
+        """
+        FT.CREATE i SCHEMA g GEO -> OK
+        HSET east g 179.99,10 -> 1
+        HSET west g -179.99,10 -> 1
+        HSET on g 180,10 -> 1
+        FT.SEARCH i "@g:[179.99 10 10 km]" NOCONTENT -> [3, east, west, on]
+        FT.SEARCH i "@g:[-179.99 10 10 km]" NOCONTENT -> [3, east, west, on]
+        FT.SEARCH i "@g:[180 10 10 km]" NOCONTENT -> [3, east, west, on]
+        FT.SEARCH i "@g:[-180 10 10 km]" NOCONTENT -> [3, east, west, on]
+        """);
+  }
+
+  @Test
   void dropWithDocuments_needsToWriteThem() {
     play(
         start("a").client(),
