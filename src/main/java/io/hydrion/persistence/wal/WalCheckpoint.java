@@ -13,10 +13,13 @@ import java.util.zip.CRC32C;
  * Names the snapshot to load, and the position of the first record after it. The file consists of a
  * line of text and a line with its CRC32C in hexadecimal digits.
  *
- * @param size the length of the snapshot in bytes
+ * @param size the length of the snapshot in bytes, or {@link #ANY_SIZE}
  * @param isApart whether the segment that starts there may still have its temporary name
  */
 record WalCheckpoint(long position, String snapshot, long size, boolean isApart) {
+  /** The size of a snapshot that is about to be replaced by another of the same data. */
+  static final long ANY_SIZE = 0;
+
   private static final int FILE_MAX = 1024;
 
   private String text() {

@@ -267,6 +267,12 @@ public final class WalDirectory extends LogDirectory {
     lock.lock();
     try {
       assert isRdb;
+      if (files.checkpoints().contains(at)) {
+        // Nothing was logged since that checkpoint, so the new snapshot takes the name of its
+        // snapshot. The checkpoint must be valid for both, in case the next steps are interrupted.
+        files.add(
+            new WalCheckpoint(at, WalFiles.snapshotName(at), WalCheckpoint.ANY_SIZE, isApart));
+      }
       WalCheckpoint made;
       try {
         made = new WalCheckpoint(at, WalFiles.snapshotName(at), disk.size(temporary), isApart);

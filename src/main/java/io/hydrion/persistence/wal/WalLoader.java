@@ -45,14 +45,15 @@ final class WalLoader {
       finishRestart(position);
     }
     List<Long> wanted = segmentsFrom(position, start != null);
-    long total = start == null ? 0 : start.size();
+    long snapshotSize = start == null ? 0 : disk.size(files.snapshot(start));
+    long total = snapshotSize;
     for (long first : wanted) {
       total += disk.size(files.segment(first));
     }
     LoadProgress progress = new LoadProgress(sink, total);
     if (start != null) {
       snapshot(start);
-      progress.fileRead(start.size());
+      progress.fileRead(snapshotSize);
     }
     for (int i = 0; i < wanted.size(); i++) {
       boolean isLast = i == wanted.size() - 1;
@@ -74,7 +75,8 @@ final class WalLoader {
     for (Long at : files.checkpoints().reversed()) {
       try {
         WalCheckpoint found = WalCheckpoint.read(disk, files.checkpoint(at), at);
-        if (disk.size(files.snapshot(found)) != found.size()) {
+        if (disk.size(files.snapshot(found)) != found.size()
+            && found.size() != WalCheckpoint.ANY_SIZE) {
           throw new LogDamageException(
               found.snapshot(), -1, "The snapshot " + found.snapshot() + " has a wrong size");
         }

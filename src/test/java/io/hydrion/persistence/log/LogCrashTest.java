@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.util.Random;
 import java.util.function.Consumer;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -69,6 +70,27 @@ class LogCrashTest {
           isWal,
           true,
           d -> d.failAfter(1 + random.nextInt(range), error(random.nextBoolean())));
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false, false", "false, true", "true, false", "true, true"})
+  void rewriteOfUnchangedLog_failsAtEachCall_logStillLoads(boolean isWal, boolean isKill)
+      throws IOException {
+    String failed = "none yet";
+    for (int call = 1; !failed.isEmpty(); call++) {
+      LogModel model = new LogModel(new Random(TestSeed.get()), isWal);
+      model.start(0);
+      model.append();
+      for (int i = 0; i < 3; i++) {
+        model.disk.failAfter(i == 2 ? call : Long.MAX_VALUE / 2, error(true));
+        model.beginRewrite();
+        model.endRewrite(false);
+        model.log.sync();
+      }
+      failed = model.disk.lastFailed();
+      model.disk = isKill ? model.disk.afterKill() : model.disk.afterPowerCut();
+      model.start(1);
     }
   }
 

@@ -64,6 +64,7 @@ public final class LogModel {
   int written;
   private LogRewrite rewrite;
   private int rewriteCount;
+  private int rewrites;
 
   LogModel(Random random, boolean isWal) {
     this.random = random;
@@ -180,12 +181,12 @@ public final class LogModel {
         log.runOnce(true);
       }
       case 18 -> beginRewrite();
-      default -> endRewrite();
+      default -> endRewrite(random.nextInt(5) == 0);
     }
     recordProgress();
   }
 
-  private void append() {
+  void append() {
     int n = random.nextInt(30) == 0 ? random.nextInt(5000) : random.nextInt(120);
     StringBuilder value = new StringBuilder();
     for (int i = 0; i < n; i++) {
@@ -230,13 +231,14 @@ public final class LogModel {
     }
   }
 
-  private void beginRewrite() throws IOException {
+  void beginRewrite() throws IOException {
     if (rewrite != null) {
       return;
     }
     rewrite = log.cut();
     rewriteCount = records.size();
-    byte[] bytes = snapshot(rewriteCount);
+    // As with RDB files, two snapshots of the same data may differ in size.
+    byte[] bytes = Bytes.of("REDIS" + "0".repeat(++rewrites) + rewriteCount + "\n");
     try {
       disk.delete(rewrite.snapshot());
       try (Disk.Output out = TestKeys.encryptedIf(isEncrypted, disk).create(rewrite.snapshot())) {
@@ -249,14 +251,14 @@ public final class LogModel {
     }
   }
 
-  private void endRewrite() {
+  void endRewrite(boolean abandons) {
     if (rewrite == null) {
       return;
     }
     LogRewrite ending = rewrite;
     rewrite = null;
     try {
-      if (random.nextInt(5) == 0) {
+      if (abandons) {
         ending.abandon();
       } else {
         ending.install(true);
