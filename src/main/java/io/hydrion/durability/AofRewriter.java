@@ -153,17 +153,11 @@ public final class AofRewriter {
     return scheduled || (durability.isPending() && rdbSaver.isRunning());
   }
 
-  /**
-   * Returns whether a newly enabled append log is not loadable yet because its initial rewrite is
-   * running or about to start.
-   */
-  public boolean isBeginningLog() {
-    return durability.isIncomplete() && (isUnderWay() || durability.isPending());
-  }
-
   /** Waits until the initial rewrite of a newly enabled append log has completed or failed. */
   public void awaitLog() {
-    while (isBeginningLog() && stats.failures == 0) {
+    while (durability.isIncomplete()
+        && (isUnderWay() || durability.isPending())
+        && stats.failures == 0) {
       LockSupport.parkNanos(WAIT_NANOS);
     }
   }

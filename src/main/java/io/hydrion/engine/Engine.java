@@ -649,8 +649,7 @@ public final class Engine implements AutoCloseable {
     boolean isLogged = context.journal().log() != null;
     boolean isSaved =
         isLogged
-            ? context.flags().diskError() == null
-                && !persistence.durability().aofRewriter().isBeginningLog()
+            ? context.flags().diskError() == null && !persistence.durability().isIncomplete()
             : persistence.rdbSaver().isSavedOnShutdown() && !context.settings().get(APPENDONLY);
     if (isSaved && !persistence.loading().isRunning()) {
       context.flags().restrict(ServerFlags.KEEPS_EXPIRED, true);

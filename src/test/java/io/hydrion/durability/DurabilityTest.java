@@ -25,6 +25,7 @@ import io.hydrion.testing.TestSeed;
 import io.hydrion.testing.WindowsDisk;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -496,6 +497,32 @@ class DurabilityTest {
       assertThat(waiting.reply(20_000)).isEqualTo(RawSocket.CLOSED);
       assertThat(pushing.reply(20_000)).isEqualTo(RawSocket.CLOSED);
       disk.failAll(null);
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "aof, appendonlydir/temp-appendonly.aof.base",
+    "wal, waldir/temp-snapshot.rdb",
+  })
+  void initialRewriteHasFailed_nothingCountsAsLogged(String format, String snapshot)
+      throws IOException {
+    Path obstacle = Files.createDirectories(directory.resolve(snapshot).resolve("obstacle"));
+    try (Hydrion server = start(new FileDisk(), "appendonly", "no", "log-format", format);
+        RawSocket socket = new RawSocket(server.port())) {
+      HydrionClient client = server.client();
+      socket.call("SET", "a", "1");
+      run(client, "CONFIG", "SET", "appendonly", "yes");
+      await().atMost(LONG).until(() -> info(client, "aof_last_bgrewrite_status").equals("err"));
+
+      assertThat(socket.call("WAITAOF", "1", "0", "1")).isEqualTo("*2\r\n:0\r\n:0\r\n");
+      assertThat(socket.call("SHUTDOWN")).startsWith("-ERR Errors trying to SHUTDOWN");
+
+      Files.delete(obstacle);
+      await().atMost(LONG).until(() -> socket.call("WAITAOF", "1", "0", "1").contains(":1"));
+    }
+    try (Hydrion server = start(new FileDisk(), "log-format", format)) {
+      assertThat(run(server.client(), "GET", "a")).isEqualTo("1");
     }
   }
 }

@@ -155,9 +155,7 @@ public final class WaitCommands {
    */
   private boolean isSynced(long position) {
     AppendLog log = durability.log();
-    return log != null
-        && !durability.aofRewriter().isBeginningLog()
-        && log.syncedPosition() >= position;
+    return log != null && !durability.isIncomplete() && log.syncedPosition() >= position;
   }
 
   /** Rechecks the clients blocked in WAITAOF once the append log has been fsynced. */

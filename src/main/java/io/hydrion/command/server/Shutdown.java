@@ -6,7 +6,7 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.config.Settings;
 import io.hydrion.config.ShutdownOption;
-import io.hydrion.durability.AofRewriter;
+import io.hydrion.durability.AppendLogService;
 import io.hydrion.durability.DatasetLoader;
 import io.hydrion.durability.Persistence;
 import io.hydrion.durability.RdbSaver;
@@ -31,7 +31,7 @@ public final class Shutdown {
 
   private final DatasetLoader loading;
   private final RdbSaver rdbSaver;
-  private final AofRewriter aofRewriter;
+  private final AppendLogService durability;
   private final Settings settings;
   private final Pause pause;
   private final Keyspace keyspace;
@@ -52,7 +52,7 @@ public final class Shutdown {
     keyspace = context.keyspace();
     loading = persistence.loading();
     rdbSaver = persistence.rdbSaver();
-    aofRewriter = persistence.durability().aofRewriter();
+    durability = persistence.durability();
   }
 
   /** Sets a task to run once the shutdown is certain, before its client is disconnected. */
@@ -190,7 +190,7 @@ public final class Shutdown {
   }
 
   private boolean isLogWhole(boolean isForced) {
-    if (!aofRewriter.isBeginningLog()) {
+    if (!durability.isIncomplete()) {
       return true;
     }
     LOG.warn("Writing initial AOF{}", isForced ? ". Exit anyway." : ", can't exit.");
