@@ -98,21 +98,37 @@ public final class EventRoutes implements Routes {
     return exchange;
   }
 
+  /** Checks the permission again after the body, which a client can delay. */
+  private void withBody(
+      RoutingContext context, EventPermission right, String stream, Consumer<JsonNode> then) {
+    Exchange exchange = begin(context, right, stream);
+    exchange.json(
+        JsonBody.DATA,
+        json -> {
+          right.checkUser(exchange, stream, "");
+          then.accept(json);
+        });
+  }
+
   // ---- appending
 
   private void append(RoutingContext context) {
     String stream = stream(context);
-    begin(context, EventPermission.APPEND, stream)
-        .json(
-            JsonBody.DATA,
-            json -> {
-              List<NewEvent> all = events(json);
-              long expected = expected(json);
-              respond(
-                  context,
-                  201,
-                  events.whenOpen().thenCompose(store -> store.append(stream, all, expected)));
-            });
+    withBody(
+        context,
+        EventPermission.APPEND,
+        stream,
+        json -> {
+          if (expected(context) != EventStore.ANY_VERSION) {
+            throw new HttpException(400, "ERR an append takes expectedVersion in its body");
+          }
+          List<NewEvent> all = events(json);
+          long expected = expected(json);
+          respond(
+              context,
+              201,
+              events.whenOpen().thenCompose(store -> store.append(stream, all, expected)));
+        });
   }
 
   /**
@@ -145,9 +161,17 @@ public final class EventRoutes implements Routes {
 
   private void delete(RoutingContext context) {
     String stream = stream(context);
-    begin(context, EventPermission.DELETE, stream);
-    long expected = number(context, "expectedVersion", EventStore.ANY_VERSION);
-    respond(context, 200, events.whenOpen().thenCompose(store -> store.delete(stream, expected)));
+    Exchange exchange = Exchange.begin(context, gateway);
+    exchange.borrowBody(
+        body -> {
+          EventPermission.DELETE.check(exchange, stream);
+          if (body.length() > 0) {
+            throw new HttpException(400, "ERR a deletion has no body: use ?expectedVersion=");
+          }
+          long expected = expected(context);
+          respond(
+              context, 200, events.whenOpen().thenCompose(store -> store.delete(stream, expected)));
+        });
   }
 
   /**
@@ -231,6 +255,11 @@ public final class EventRoutes implements Routes {
     return value.asLong();
   }
 
+  private static long expected(RoutingContext context) {
+    return number(
+        context, "expectedVersion", number(context, "expected_version", EventStore.ANY_VERSION));
+  }
+
   private static long expected(JsonNode json) {
     JsonNode value = field(json, "expectedVersion", "expected_version");
     return value.isMissingNode() ? EventStore.ANY_VERSION : number(value, "expectedVersion");
@@ -240,22 +269,23 @@ public final class EventRoutes implements Routes {
 
   private void setRetention(RoutingContext context) {
     String stream = stream(context);
-    begin(context, EventPermission.RETAIN, stream)
-        .json(
-            JsonBody.DATA,
-            json -> {
-              if (!json.isObject()
-                  || !json.propertyStream().allMatch(field -> LIMITS.contains(field.getKey()))) {
-                throw new HttpException(400, "ERR a retention has the fields " + LIMITS);
-              }
-              long count = limit(json, "maxCount");
-              long age = limit(json, "maxAgeMillis");
-              respondEmpty(
-                  context,
-                  events
-                      .whenOpen()
-                      .thenCompose(store -> store.setRetention(stream, new Retention(count, age))));
-            });
+    withBody(
+        context,
+        EventPermission.RETAIN,
+        stream,
+        json -> {
+          if (!json.isObject()
+              || !json.propertyStream().allMatch(field -> LIMITS.contains(field.getKey()))) {
+            throw new HttpException(400, "ERR a retention has the fields " + LIMITS);
+          }
+          long count = limit(json, "maxCount");
+          long age = limit(json, "maxAgeMillis");
+          respondEmpty(
+              context,
+              events
+                  .whenOpen()
+                  .thenCompose(store -> store.setRetention(stream, new Retention(count, age))));
+        });
   }
 
   private static long limit(JsonNode json, String name) {
@@ -281,18 +311,17 @@ public final class EventRoutes implements Routes {
 
   private void saveSnapshot(RoutingContext context) {
     String stream = stream(context);
-    begin(context, EventPermission.SAVE_SNAPSHOT, stream)
-        .json(
-            JsonBody.DATA,
-            json -> {
-              long version = number(json.path("version"), "version");
-              byte[] data = data(json);
-              respondEmpty(
-                  context,
-                  events
-                      .whenOpen()
-                      .thenCompose(store -> store.saveSnapshot(stream, version, data)));
-            });
+    withBody(
+        context,
+        EventPermission.SAVE_SNAPSHOT,
+        stream,
+        json -> {
+          long version = number(json.path("version"), "version");
+          byte[] data = data(json);
+          respondEmpty(
+              context,
+              events.whenOpen().thenCompose(store -> store.saveSnapshot(stream, version, data)));
+        });
   }
 
   private void deleteSnapshot(RoutingContext context) {

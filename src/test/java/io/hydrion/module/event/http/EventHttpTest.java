@@ -455,4 +455,41 @@ class EventHttpTest {
           .startsWith("201 ");
     }
   }
+
+  @Test
+  void expectedVersion_inAnotherPlace_isNeverIgnored() {
+    append("a", "");
+    for (String name : List.of("expectedVersion", "expected_version")) {
+      assertThat(append("a?" + name + "=7", "")).startsWith("400 ");
+      assertThat(http.send(http.request("/streams/a?" + name + "=7").DELETE()).statusCode())
+          .isEqualTo(409);
+      HttpRequest.BodyPublisher body = BodyPublishers.ofString("{\"" + name + "\":7}");
+      assertThat(http.send(http.request("/streams/a").method("DELETE", body)).statusCode())
+          .isEqualTo(400);
+    }
+    assertThat(lines("/streams/a")).hasSize(1);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"POST /streams/a", "PUT /streams/a/retention", "PUT /streams/a/snapshot"})
+  void permission_revokedWhileTheBodyArrives_stopsTheWrite(String request) throws IOException {
+    append("a", "");
+    http.server.client().call("ACL", "SETUSER", "late", "on", "nopass", "~*", "+@all");
+    String body = request.endsWith("snapshot") ? "{\"version\":0}" : "{}";
+    String head =
+        "%s HTTP/1.1\r\nHost: localhost\r\nAuthorization: Basic %s\r\nContent-Length: %d\r\n\r\n"
+            .formatted(
+                request, Base64.getEncoder().encodeToString(Bytes.of("late:")), body.length());
+    try (Socket socket = http.connect()) {
+      socket.getOutputStream().write(Bytes.of(head));
+      await()
+          .until(
+              () ->
+                  Bytes.string((byte[]) http.server.client().call("CLIENT", "LIST"))
+                      .contains("user=late"));
+      http.server.client().call("ACL", "SETUSER", "late", "-@all");
+      socket.getOutputStream().write(Bytes.of(body));
+      assertThat(Bytes.string(socket.getInputStream().readNBytes(12))).isEqualTo("HTTP/1.1 403");
+    }
+  }
 }
