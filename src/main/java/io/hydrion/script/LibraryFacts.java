@@ -40,6 +40,7 @@ final class LibraryFacts {
   /** Members of {@code redis} that touch no key, excluding constants. */
   private static final Set<String> REDIS_FUNCTIONS =
       Set.of(
+          "acl_check_cmd",
           "error_reply",
           "log",
           "register_function",
@@ -79,7 +80,7 @@ final class LibraryFacts {
         "math.modf math.pow math.random math.randomseed math.sqrt",
         "os.clock",
         "redis.error_reply redis.log redis.replicate_commands redis.set_repl redis.setresp",
-        "redis.status_reply",
+        "redis.acl_check_cmd redis.status_reply",
         "string.byte string.char string.format string.len",
         "table.getn table.insert table.remove");
     put(

@@ -203,6 +203,11 @@ public final class Exchange {
     return backend;
   }
 
+  /** The number of the database in which the request's next command runs. */
+  public int database() {
+    return session.session().database();
+  }
+
   public User user() {
     return user;
   }

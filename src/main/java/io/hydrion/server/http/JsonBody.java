@@ -114,6 +114,8 @@ public final class JsonBody {
         object.put(name, source(parser, body));
       } else if (offset >= 0) { // Jackson reports no byte offset for UTF-16 input.
         object.putPOJO(name, new RawString(body, offset));
+      } else if (this == VALUES && value.isNumeric()) {
+        object.put(name, parser.getText()); // a double would round it
       } else if (value == JsonToken.START_ARRAY && hasParts) {
         ArrayNode parts = object.putArray(name);
         while ((value = parser.nextToken()) != JsonToken.END_ARRAY) {

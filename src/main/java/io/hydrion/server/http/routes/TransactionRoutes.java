@@ -11,6 +11,7 @@ import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.http.JsonBody;
 import io.hydrion.server.http.OutputBuffer;
 import io.hydrion.server.http.Routes;
+import io.hydrion.store.NamedStore;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import io.vertx.ext.web.Router;
@@ -29,9 +30,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TransactionRoutes implements Routes {
   /**
-   * The Lua script that runs the transaction. It reads before it writes, so a failed read changes
-   * nothing. It returns only the requested old values, because copying the new ones would take more
-   * memory than storing them.
+   * The Lua script that runs the transaction. It reads and checks permissions before it writes, so
+   * a failure changes nothing. It returns only the requested old values, because copying the new
+   * ones would take more memory than storing them.
    */
   private static final String SCRIPT =
       """
@@ -40,6 +41,9 @@ public final class TransactionRoutes implements Routes {
         written[key] = written[key] or ARGV[2 * i - 1] == 'SET'
         old[i] = not written[key] and redis.pcall('GET', key) or ''
         if type(old[i]) == 'table' then return old[i] end
+        if ARGV[2 * i - 1] == 'SET' and not redis.acl_check_cmd('SET', key, '') then
+          redis.call('SET', key, '') -- raises and records the denial
+        end
       end
       for i, key in ipairs(KEYS) do
         if ARGV[2 * i - 1] == 'SET' then redis.call('SET', key, ARGV[2 * i]) end
@@ -82,6 +86,11 @@ public final class TransactionRoutes implements Routes {
 
   private static void run(
       Exchange exchange, OutputBuffer script, List<Operation> operations, OutputBuffer values) {
+    // A store would refuse a later SET only after the earlier ones have been applied.
+    NamedStore store = exchange.backend().context().keyspace().stores().of(exchange.database());
+    if (store != null && !store.canHold(values.length())) {
+      throw new HttpException(503, store.tooLarge());
+    }
     exchange.run(
         script,
         replies -> {

@@ -174,4 +174,25 @@ class HttpTransactionsTest {
       }
     }
   }
+
+  @Test
+  void execute_numbers_keepTheirDigits() {
+    for (String number : List.of("19.90", "12345678901234567890.12", "1e400", "-0")) {
+      execute("{\"cmd_type\":\"SET\",\"key\":%s,\"value\":%s}".formatted(number, number));
+      assertThat(HTTP.server.client().get(number)).isEqualTo(number);
+    }
+  }
+
+  @Test
+  void execute_laterWriteThatIsRefused_appliesNothing() {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      http.server.client().call("STORE.CREATE", "small", "MAXMEMORY", "1mb");
+      String body = "{\"commands\":[" + set("a", "1") + "," + set("b", "x".repeat(2 << 20)) + "]}";
+      assertThat(http.post("/v1/execute?store=small", body)).startsWith("503 {\"error\":\"OOM");
+      assertThat(http.get("/cache/a?store=small")).startsWith("404 ");
+      http.server.client().call("ACL", "SETUSER", "default", "-@write", "(+@write ~a)");
+      assertThat(http.post("/v1/execute", body)).startsWith("403 ");
+      assertThat(http.get("/cache/a")).startsWith("404 ");
+    }
+  }
 }
