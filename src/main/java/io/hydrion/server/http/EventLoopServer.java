@@ -67,6 +67,8 @@ final class EventLoopServer extends VerticleBase {
     RequestGuard guard = new RequestGuard(backend.context(), access::check);
     router.route().handler(guard::begin).handler(guard::admit);
     gateway.routes().mount(router);
+    // Segments such as ".." and "" are keys and names, and must not lead to another route.
+    router.getRoutes().forEach(route -> route.useNormalizedPath(false));
     return router;
   }
 

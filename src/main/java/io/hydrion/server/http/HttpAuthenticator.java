@@ -24,10 +24,7 @@ public final class HttpAuthenticator {
   /** Paths that need no password, for monitoring. */
   private static final Set<String> PUBLIC = Set.of("/", "/health", "/ready", "/openapi.json");
 
-  /**
-   * Matches the paths of the web console's files. Excludes dot segments and escapes, which the
-   * router could resolve to another path.
-   */
+  /** Matches the paths of the web console's files. */
   private static final Pattern CONSOLE_FILE = Pattern.compile("/console/[a-z-]+\\.(js|css|svg)");
 
   private static final String WRONG_PASSWORD = "WRONGPASS invalid or missing auth token";
@@ -49,11 +46,7 @@ public final class HttpAuthenticator {
     HttpClientConnection connection = HttpClientConnection.of(context.request());
     connection.begin(context.request().version());
     context.addEndHandler(any -> connection.end(context.request()));
-    String query = context.request().query();
-    if (query != null) {
-      // Decode the query string only to reject malformed percent escapes.
-      PathCommand.decode(query, true);
-    }
+    PathCommand.requireEscaped(context.request().path(), context.request().query());
     if (browsers.answers(context)) {
       return;
     }
@@ -173,7 +166,7 @@ public final class HttpAuthenticator {
     try {
       String both = new String(Base64.getDecoder().decode(encoded), StandardCharsets.UTF_8);
       int colon = both.indexOf(':');
-      String user = both.substring(0, Math.max(colon, 0));
+      String user = Bytes.string(Bytes.utf8(both.substring(0, Math.max(colon, 0))));
       return colon < 0
           ? null
           : new Credentials(user.isEmpty() ? DEFAULT : user, both.substring(colon + 1));

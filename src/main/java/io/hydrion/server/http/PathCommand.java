@@ -57,13 +57,26 @@ public final class PathCommand {
     for (String parameter : query.split("&")) {
       int equals = parameter.indexOf('=');
       String name = equals < 0 ? parameter : parameter.substring(0, equals);
-      if (!name.isEmpty() && !name.equals("_token")) {
+      if (!name.isEmpty() && !name.equals("_token") && !name.equals("store")) {
         add(decode(name, true));
         if (equals >= 0 && equals < parameter.length() - 1) {
           add(decode(parameter.substring(equals + 1), true));
         }
       }
     }
+  }
+
+  /**
+   * Refuses malformed escapes, and what Vert.x would misread: it takes bytes beyond ASCII for
+   * Latin-1, and a semicolon for the end of a parameter.
+   */
+  static void requireEscaped(String path, @Nullable String query) {
+    String target = query == null ? path : path + "?" + query;
+    if (target.chars().anyMatch(c -> c > 127) || target.indexOf(';', path.length()) >= 0) {
+      throw new HttpException(
+          400, "ERR characters beyond ASCII, and semicolons in a query, must be percent-encoded");
+    }
+    decode(target, false);
   }
 
   /** Decodes percent escapes to bytes, which need not be UTF-8. */

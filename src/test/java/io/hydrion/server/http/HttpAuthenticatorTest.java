@@ -121,4 +121,12 @@ class HttpAuthenticatorTest {
       assertThat(http.post("/v1/execute", set, "Authorization", basic("x:p"))).startsWith("403 ");
     }
   }
+
+  @Test
+  void basic_takesAUserNameBeyondAscii() {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      http.server.client().call("ACL", "SETUSER", "jörg", "on", ">pw", "+@all");
+      assertThat(http.get("/ping", "Authorization", basic("jörg:pw"))).startsWith("200 ");
+    }
+  }
 }

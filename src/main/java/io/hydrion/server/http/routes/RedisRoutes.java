@@ -13,6 +13,7 @@ import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
 import java.nio.ByteBuffer;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -71,7 +72,17 @@ public final class RedisRoutes implements Routes {
     SafeMethods.check(context, gateway.backend().context().commands());
     Exchange exchange = Exchange.begin(context, gateway);
     exchange.borrowBody(
-        body -> runOne(exchange, PathCommand.parse(request.path(), request.query(), body)));
+        body -> {
+          OutputBuffer command = PathCommand.parse(request.path(), request.query(), body);
+          // Vert.x ignores the case of names, but STORE is an option of commands such as SORT.
+          String store =
+              request.params().entries().stream()
+                  .filter(parameter -> parameter.getKey().equals("store"))
+                  .map(Map.Entry::getValue)
+                  .findFirst()
+                  .orElse(null);
+          StoreRoutes.inStore(exchange, store, () -> runOne(exchange, command));
+        });
   }
 
   private static void runOne(Exchange exchange, OutputBuffer command) {

@@ -127,11 +127,6 @@ public final class StoreRoutes implements Routes {
   private void probe(RoutingContext context) {
     // Use the raw path: the router decodes parameters as UTF-8, but a key may be binary.
     String[] path = context.request().path().split("/", 5);
-    // Check the raw path's segments, because the router matched the normalized path, which may
-    // differ.
-    if (path.length < 5 || !path[3].equals("filter")) {
-      throw new HttpException(404);
-    }
     OutputBuffer command = new OutputBuffer(256).add("*3\r\n").bulk(Bytes.of("STORE.FILTER"));
     command.bulk(PathCommand.decode(path[2], false)).bulk(PathCommand.decode(path[4], false));
     Exchange exchange = Exchange.begin(context, gateway);
@@ -197,7 +192,10 @@ public final class StoreRoutes implements Routes {
    * skipped rather than run in database 0.
    */
   static void inStore(Exchange exchange, Runnable then) {
-    String store = exchange.request().getParam("store");
+    inStore(exchange, exchange.request().getParam("store"), then);
+  }
+
+  static void inStore(Exchange exchange, @Nullable String store, Runnable then) {
     if (store == null) {
       then.run();
     } else {

@@ -167,4 +167,17 @@ class StoreRoutesTest {
     assertThat(send("GET /metrics"))
         .contains("redis_store_used_disk{store='cold'} ", "\nredis_tier_writes_total ");
   }
+
+  @Test
+  void commandInThePath_runsInTheStoreOfItsQuery() {
+    try (HttpServerFixture own = new HttpServerFixture()) {
+      own.server.client().call("STORE.CREATE", "pages");
+      assertThat(own.post("/rpush/h/1?store=pages", "")).isEqualTo("200 {\"result\":1}");
+      assertThat(own.post("/rpush/h/1?store=none", "")).startsWith("404 ");
+      assertThat(own.post("/sort/h?STORE=sorted&store=pages", "")).isEqualTo("200 {\"result\":1}");
+      assertThat(own.get("/dbsize?store=pages")).isEqualTo("200 {\"result\":2}");
+      assertThat(own.post("/sort/h?STORE=sorted", "")).isEqualTo("200 {\"result\":0}");
+      assertThat(own.get("/dbsize")).isEqualTo("200 {\"result\":0}");
+    }
+  }
 }
