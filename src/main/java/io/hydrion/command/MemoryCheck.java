@@ -21,8 +21,10 @@ public final class MemoryCheck {
    * Checks that there is enough memory to store all of a command's arguments, before any is stored.
    *
    * @throws NoMemoryException if there is not
+   * @throws CommandError OOM, if they are larger than the selected store
    */
   public static void forArguments(Request request) {
+    request.db().requireFit(request.byteCount());
     if (request.byteCount() > LARGE) {
       forData(request, request.byteCount());
     }

@@ -316,6 +316,15 @@ class StoreTenantsTest extends StoreServers {
     script(tenant, "SET more v; GET k => v; DBSIZE => 2");
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"'MSET','a',1,'b',v", "'MSETEX',2,'a',1,'b',v", "'SADD','a',1,v"})
+  void argumentsLargerThanTheirStore_changeNothing_inAScript(String arguments) {
+    script(admin, "STORE.ALTER own MAXMEMORY 1mb");
+    String source = "local v = string.rep('x', 2e6) return redis.call(" + arguments + ")";
+    assertThat(CommandTest.run(tenant, "EVAL", source, "0")).asString().startsWith("-OOM");
+    script(tenant, "EXISTS a b => 0; GET k => v");
+  }
+
   @Test
   void resultLargerThanItsStore_isRefused() {
     script(admin, "STORE.ALTER own MAXMEMORY 1mb");
