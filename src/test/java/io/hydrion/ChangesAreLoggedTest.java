@@ -19,8 +19,8 @@ import io.hydrion.store.Partition;
 import io.hydrion.testing.CommandSamples;
 import io.hydrion.testing.CommandSamples.Call;
 import io.hydrion.testing.CommandTest;
-import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.Transcript;
 import io.hydrion.testing.WindowsDisk;
@@ -128,7 +128,7 @@ class ChangesAreLoggedTest {
   private final Map<String, String> breaches = new TreeMap<>();
 
   @Test
-  @Integration
+  @Nightly
   void everyCommand_reportsItsChanges() throws Exception {
     start(Modules.ALL);
     CommandSamples.commands(table).forEach(this::checkSamples);

@@ -50,6 +50,7 @@ class ClusterDeploymentTest {
   }
 
   @Test
+  @Nightly
   void copyOfAGroup_underAnotherName_servesItsData_andCallsNoOldAddress() throws IOException {
     checkCopy(group("production"), group("staging"));
   }
