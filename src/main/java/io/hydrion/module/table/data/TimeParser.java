@@ -1,5 +1,7 @@
 package io.hydrion.module.table.data;
 
+import static io.hydrion.module.table.data.Times.SECOND_MICROS;
+
 import io.hydrion.util.Bytes;
 import java.time.DayOfWeek;
 import java.time.LocalDate;
@@ -14,7 +16,6 @@ import org.jspecify.annotations.Nullable;
  * parameters, files and STRPTIME all use it.
  */
 final class TimeParser {
-  private static final long SECOND_MICROS = 1_000_000;
 
   private final byte[] text;
   private final int end;
@@ -91,9 +92,13 @@ final class TimeParser {
         readField('S');
       }
       skipSpace();
-      halfDay = accept("PM") ? 12 : accept("AM") ? 0 : -1;
+      readHalfDay();
     }
     readZone();
+  }
+
+  private void readHalfDay() {
+    halfDay = accept("PM") ? 12 : accept("AM") ? 0 : -1;
   }
 
   private boolean skipSpace() {
@@ -126,7 +131,7 @@ final class TimeParser {
       case 'f', 'g' -> microsOfMinute += fraction(field == 'f' ? 6 : 3);
       case '%' -> isValid = accept('%');
       case 'p' -> {
-        halfDay = accept("PM") ? 12 : accept("AM") ? 0 : -1;
+        readHalfDay();
         isValid = halfDay >= 0;
       }
       default -> {

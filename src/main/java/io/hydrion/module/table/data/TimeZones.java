@@ -1,5 +1,7 @@
 package io.hydrion.module.table.data;
 
+import static io.hydrion.module.table.data.Times.SECOND_MICROS;
+
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.time.Instant;
@@ -14,7 +16,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads time zones as PostgreSQL writes them, and converts times with the JDK's rules. */
 public final class TimeZones {
-  private static final long SECOND_MICROS = 1_000_000;
 
   /** The JDK's zones by their names in lower case. */
   private static final Map<String, String> NAMES =

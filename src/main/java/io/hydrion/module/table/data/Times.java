@@ -12,6 +12,7 @@ import java.util.stream.Stream;
 
 /** Dates as days and timestamps as microseconds since 1970, from year 1 to year 9999. */
 public final class Times {
+  public static final long SECOND_MICROS = 1_000_000L;
   public static final long DAY_MICROS = 86_400_000_000L;
   public static final long FIRST_DAY = LocalDate.of(1, 1, 1).toEpochDay();
   public static final long LAST_DAY = LocalDate.of(9999, 12, 31).toEpochDay();

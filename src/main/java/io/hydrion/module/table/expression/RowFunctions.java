@@ -1,5 +1,6 @@
 package io.hydrion.module.table.expression;
 
+import static io.hydrion.module.table.data.Times.SECOND_MICROS;
 import static io.hydrion.module.table.data.Type.BOOL;
 import static io.hydrion.module.table.data.Type.DATE;
 import static io.hydrion.module.table.data.Type.F64;
@@ -35,8 +36,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RowFunctions {
   private static final long YEAR_2000_SECONDS = 946_684_800;
-
-  private static final long SECOND_MICROS = 1_000_000;
 
   public static final List<RowFunction> ALL =
       List.of(

@@ -1,5 +1,7 @@
 package io.hydrion.module.table.expression;
 
+import static io.hydrion.module.table.data.Times.SECOND_MICROS;
+
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
@@ -15,7 +17,6 @@ import java.util.List;
 final class TimeCall extends Evaluator {
   private static final long HOUR_MICROS = 3_600_000_000L;
   private static final long MINUTE_MICROS = 60_000_000L;
-  private static final long SECOND_MICROS = 1_000_000L;
 
   /**
    * The maximum number of days or months to add to a date. Any larger amount is certain to leave

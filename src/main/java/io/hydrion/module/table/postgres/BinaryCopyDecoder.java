@@ -22,7 +22,7 @@ final class BinaryCopyDecoder extends CopyDecoder {
   }
 
   private State state = State.HEADER;
-  private int length = CopyFormat.SIGNATURE.length() + 2 * Integer.BYTES;
+  private int length = CopyFormat.HEADER_BYTES;
   private int column;
 
   BinaryCopyDecoder(List<ResultColumn> columns) {

@@ -27,6 +27,9 @@ record CopyFormat(
   /** The first bytes of the binary format. */
   static final String SIGNATURE = "PGCOPY\n\377\r\n\0";
 
+  /** The length of the binary header: the signature, flags, and the length of an extension. */
+  static final int HEADER_BYTES = SIGNATURE.length() + 2 * Integer.BYTES;
+
   /** The line that ends the data. */
   static final String END_MARKER = "\\.";
 

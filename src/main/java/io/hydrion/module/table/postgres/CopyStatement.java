@@ -144,12 +144,11 @@ final class CopyStatement {
   }
 
   private void sendAfterHeader(ByteBuffer content) {
-    // The signature is followed by flags and by the length of an extension, which are both zero.
-    int headerBytes = CopyFormat.SIGNATURE.length() + 2 * Integer.BYTES;
+    // The flags and the length of the extension stay zero.
     channel.write(
-        ByteBuffer.allocate(1 + Integer.BYTES + headerBytes)
+        ByteBuffer.allocate(1 + Integer.BYTES + CopyFormat.HEADER_BYTES)
             .put((byte) 'd')
-            .putInt(Integer.BYTES + headerBytes + content.remaining())
+            .putInt(Integer.BYTES + CopyFormat.HEADER_BYTES + content.remaining())
             .put(Bytes.of(CopyFormat.SIGNATURE))
             .rewind());
     channel.write(content);

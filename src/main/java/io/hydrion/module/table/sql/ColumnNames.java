@@ -123,22 +123,7 @@ final class ColumnNames {
       operands.add(new SqlIdentifier("column" + i, position));
     }
     SqlNode table = SqlStdOperatorTable.AS.createCall(position, operands);
-    return isBare
-        ? new SqlSelect(
-            position,
-            null,
-            SqlNodeList.of(SqlIdentifier.star(position)),
-            table,
-            null,
-            null,
-            null,
-            null,
-            null,
-            null,
-            null,
-            null,
-            null)
-        : table;
+    return isBare ? Shorthands.select(position, SqlIdentifier.star(position), table) : table;
   }
 
   /** Gives aliases to the items of a parsed query. */

@@ -113,21 +113,7 @@ final class SampleClauses {
       throw SqlState.FEATURE_NOT_SUPPORTED.error(
           "a join can't be sampled: put it in a subquery, or use TABLESAMPLE on one table");
     }
-    SqlSelect rows =
-        new SqlSelect(
-            SqlParserPos.ZERO,
-            null,
-            SqlNodeList.of(SqlIdentifier.star(position)),
-            table,
-            null,
-            null,
-            null,
-            null,
-            null,
-            null,
-            null,
-            null,
-            null);
+    SqlSelect rows = Shorthands.select(SqlParserPos.ZERO, SqlIdentifier.star(position), table);
     SqlNode random = RandomCalls.at(position);
     if (words[2].equals("ROWS")) {
       rows.setOrderBy(SqlNodeList.of(random));

@@ -208,4 +208,22 @@ final class Shorthands {
         };
     return Objects.requireNonNull(node.accept(copier));
   }
+
+  /** Creates {@code SELECT item FROM table}, without any other clause. */
+  static SqlSelect select(SqlParserPos position, SqlNode item, SqlNode table) {
+    return new SqlSelect(
+        position,
+        null,
+        SqlNodeList.of(item),
+        table,
+        null,
+        null,
+        null,
+        null,
+        null,
+        null,
+        null,
+        null,
+        null);
+  }
 }

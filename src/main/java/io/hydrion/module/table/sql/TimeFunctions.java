@@ -98,6 +98,11 @@ final class TimeFunctions {
     };
   }
 
+  /** Whether a unit is a day or longer, so that its length depends on the time zone. */
+  private static boolean isCalendarUnit(String unit) {
+    return months(unit) > 0 || microseconds(unit) >= Times.DAY_MICROS;
+  }
+
   private static Expression inUtc(Expression time) {
     return SqlCasts.toLocal(time, ZoneOffset.UTC);
   }
@@ -143,7 +148,7 @@ final class TimeFunctions {
       return truncate(unit, time);
     }
     Expression local = SqlCasts.toLocal(Expressions.repeated(time), zone);
-    if (zone instanceof ZoneOffset || months(unit) > 0 || microseconds(unit) >= Times.DAY_MICROS) {
+    if (zone instanceof ZoneOffset || isCalendarUnit(unit)) {
       return SqlCasts.toInstant(truncate(unit, local), zone);
     }
     // Within a day the offset is kept, so that an hour that occurs twice stays two hours.
@@ -173,8 +178,7 @@ final class TimeFunctions {
     if (!time.type().equals(Type.TIMESTAMPTZ)) {
       return add(unit, amount, Expressions.cast(time, Type.TIMESTAMP));
     }
-    ZoneId calendar =
-        months(unit) > 0 || microseconds(unit) >= Times.DAY_MICROS ? zone : ZoneOffset.UTC;
+    ZoneId calendar = isCalendarUnit(unit) ? zone : ZoneOffset.UTC;
     Expression sum =
         SqlCasts.toInstant(add(unit, amount, SqlCasts.toLocal(time, calendar)), calendar);
     if (calendar instanceof ZoneOffset) {
