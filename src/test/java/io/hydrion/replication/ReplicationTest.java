@@ -410,8 +410,10 @@ public class ReplicationTest {
     int replicaPort = start(OWN);
     try (RawSocket primary = new RawSocket(primaryPort);
         RawSocket replica = new RawSocket(replicaPort)) {
+      // A cancelled sync ends at its next read. Large values leave few delayed keys in its buffer.
+      primary.call("CONFIG", "SET", "rdbcompression", "no");
       for (int i = 0; i < 1000; i++) {
-        primary.call("SET", "k" + i, "v");
+        primary.call("SET", "k" + i, "v".repeat(16_000));
       }
       replica.call("CONFIG", "SET", "key-load-delay", "100000");
       follow(replica, primaryPort);
