@@ -26,6 +26,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BiFunction;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -144,11 +145,13 @@ public final class FanOut {
   }
 
   /**
-   * Deletes keys that {@link #run} has found, wherever they are, and blocks until they are gone.
+   * Runs a command for each key that {@link #run} has found, on the key's owner, and blocks until
+   * all have replied.
    *
    * @throws CommandError with the error of a node, such as TRYAGAIN for a key that has moved since
    */
-  public void delete(List<byte[]> keys, Budget budget) {
+  public void runForEach(
+      Function<byte[], List<byte[]>> commandOf, List<byte[]> keys, Budget budget) {
     Topology topology = cluster.view().topology();
     List<CompletableFuture<byte[]>> pending = new ArrayList<>();
     for (byte[] key : keys) {
@@ -157,9 +160,9 @@ public final class FanOut {
         throw new CommandError(Errors.CLUSTER_DOWN);
       }
       RespWriter command = new RespWriter();
-      command.array(2);
-      command.bulk("DEL");
-      command.bulk(key);
+      List<byte[]> words = commandOf.apply(key);
+      command.array(words.size());
+      words.forEach(command::bulk);
       pending.add(sender.apply(owner, command.toBytes()));
     }
     for (CompletableFuture<byte[]> each : pending) {

@@ -10,6 +10,7 @@ import io.hydrion.config.Config;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.SearchModel;
 import io.hydrion.testing.TestSeed;
+import io.hydrion.testing.TestSocket;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -110,6 +111,25 @@ class ClusterSearchTest extends TwoNodes {
     assertThat(call(second, "FT.DROPINDEX idx DD")).isEqualTo("OK");
     assertThat(call(first, "KEYS *")).isEqualTo("[other]");
     assertThat(call(first, "FT._LIST")).isEqualTo("[]");
+  }
+
+  @Test
+  void dropWithDocuments_keepsAKeyThatStopsBeingADocumentMeanwhile() throws IOException {
+    assertThat(call(first, "FT.CREATE idx SCHEMA a TAG")).isEqualTo("OK");
+    call(first, "HSET a a x");
+    try (TestSocket writer = new TestSocket(second.port());
+        TestSocket dropper = new TestSocket(first.port())) {
+      call(second, "CLIENT PAUSE 600000 WRITE");
+      writer.send(new String[] {"SET", "a", "kept"});
+      awaitReply(second, "INFO clients", "blocked_clients:1");
+      dropper.send(new String[] {"FT.DROPINDEX", "idx", "DD"});
+      awaitReply(second, "INFO clients", "blocked_clients:2");
+      call(second, "CLIENT UNPAUSE");
+
+      assertThat(String.valueOf(writer.read())).contains("OK");
+      assertThat(String.valueOf(dropper.read())).contains("OK");
+    }
+    assertThat(call(second, "GET a")).isEqualTo("kept");
   }
 
   @Test

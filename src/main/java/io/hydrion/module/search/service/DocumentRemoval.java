@@ -15,6 +15,7 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.Slots;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -29,6 +30,9 @@ import java.util.stream.Stream;
 final class DocumentRemoval {
   /** The error that queries receive while the index's documents are being deleted. */
   static final String UNDER_WAY = "ERR The index is being dropped";
+
+  /** The option with which a node sends FT.DEL to the owner of a key that a search has found. */
+  static final String IF_DOCUMENT = "_ifdocument";
 
   private static final int KEYS_PER_ROUND = 256;
   private static final long PAUSE_NANOS = 100_000;
@@ -108,8 +112,10 @@ final class DocumentRemoval {
                     fanOut.run(search, budget).stream()
                         .map(reply -> ResultPage.of(IndexQueries.rows(reply, budget::reserve), 0))
                         .toList());
-            fanOut.delete(
-                page.rows().stream().map(row -> row[ResultPage.KEY].toBytes()).toList(), budget);
+            fanOut.runForEach(
+                key -> List.of(Bytes.of("FT.DEL"), Bytes.of(index), key, Bytes.of(IF_DOCUMENT)),
+                page.rows().stream().map(row -> row[ResultPage.KEY].toBytes()).toList(),
+                budget);
             hasMore = page.total() > page.rows().size();
           }
           return drop;
@@ -156,14 +162,7 @@ final class DocumentRemoval {
 
   private void delete(Request request, byte[] key) {
     Entry entry = new Entry().key(key, 0, key.length, request.keyspace().seed());
-    // Other clients may have changed the key since the snapshot was taken.
-    boolean[] belongs = {false};
-    live.read(
-        key,
-        request.keyspace().shardOfSlot(entry.slot()),
-        request.now(),
-        content -> belongs[0] = content != null && passesFilter(key, content));
-    if (belongs[0] && request.db().write(entry)) {
+    if (isDocument(request, live, key) && request.db().write(entry)) {
       if (request.propagation().isLogged()
           && !request.worker().effects().tryReserve(key.length + 64L)) {
         throw NoMemoryException.forWork(key.length);
@@ -173,7 +172,21 @@ final class DocumentRemoval {
     }
   }
 
-  private boolean passesFilter(byte[] key, DocumentContent content) {
+  /**
+   * Whether a key that the index once had still belongs to it. Other clients may have changed the
+   * key since. Its shard is locked.
+   */
+  static boolean isDocument(Request request, LiveIndex live, byte[] key) {
+    boolean[] belongs = {false};
+    live.read(
+        key,
+        request.keyspace().shardOfSlot(Slots.of(key, 0, key.length)),
+        request.now(),
+        content -> belongs[0] = content != null && passesFilter(live, key, content));
+    return belongs[0];
+  }
+
+  private static boolean passesFilter(LiveIndex live, byte[] key, DocumentContent content) {
     try {
       return live.definition().options().filter() == null
           || DocumentAnalysis.read(live.definition(), key, content, () -> 1) != null;

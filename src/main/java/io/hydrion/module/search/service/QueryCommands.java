@@ -10,6 +10,7 @@ import io.hydrion.config.Directive;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.query.Cursors;
+import io.hydrion.execution.session.Session;
 import io.hydrion.module.ModuleContext;
 import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.aggregate.StepArguments;
@@ -213,7 +214,13 @@ final class QueryCommands {
 
   private void delete(Request request, RespWriter out) {
     if (!request.isReplaying()) {
-      runner.index(request);
+      LiveIndex live = runner.index(request);
+      if (request.is(request.argc() - 1, DocumentRemoval.IF_DOCUMENT)
+          && request.session().peer() == Session.Peer.NODE
+          && !DocumentRemoval.isDocument(request, live, request.copy(2))) {
+        out.integer(0);
+        return;
+      }
     }
     Entry entry = request.writeKey(2);
     boolean exists = entry.exists();
