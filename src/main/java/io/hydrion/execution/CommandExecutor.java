@@ -239,6 +239,7 @@ public final class CommandExecutor {
     if (command.has(CommandFlags.FOLLOWS_LINKS) && request.locks().mayFollowDistantLinks()) {
       return runUnderMany(worker, request, restrictions);
     }
+    request.locks().yieldToOlderScript();
     if (serverFlags.restrictions() != restrictions) {
       locks.release();
       return Outcome.CHECK_AGAIN;
@@ -263,6 +264,7 @@ public final class CommandExecutor {
     boolean usesUndeclaredKeys = request.hasFlag(CommandFlags.UNDECLARED_KEYS);
     yieldToWaiters(request, shards, usesUndeclaredKeys);
     locks.holdAll(shards, usesUndeclaredKeys);
+    request.locks().yieldToOlderScript();
     boolean excludesLongCommands = usesUndeclaredKeys && request.suspension().mayOffload();
     if (excludesLongCommands && !longCommands.tryExclude()) {
       locks.release();
@@ -503,6 +505,8 @@ public final class CommandExecutor {
     try {
       shardLocks.yieldToWaiters(shards, usesUndeclaredKeys, false, waiter);
       worker.locks().holdAll(shards, usesUndeclaredKeys);
+      worker.readClock();
+      request.locks().yieldToOlderScript();
     } catch (ShardBusyException busy) {
       if (serverFlags.isBusy()) {
         return serverFlags.busyError();

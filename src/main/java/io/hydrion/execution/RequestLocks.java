@@ -7,6 +7,7 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ShardBusyException;
+import io.hydrion.store.ShardLocks;
 import io.hydrion.util.ByteKey;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -81,6 +82,37 @@ public final class RequestLocks {
       request.keyspace().locks().lockOrDefer(1L << shard);
       worker.readClock();
     }
+    worker.limitExpiry();
+  }
+
+  /**
+   * Makes the command wait if it would expire a key or a field that a running script still expects
+   * to be alive. Such a script sees the keys as of its start, and may lock their shards later.
+   *
+   * @throws ShardBusyException in that case, after releasing the command's locks
+   */
+  void yieldToOlderScript() {
+    ShardLocks locks = request.keyspace().locks();
+    if (locks.undeclaredMillis() >= worker.expiryMillis()
+        || locks.hasUndeclaredAccess()
+        || request.ignoresExpiry()) {
+      return;
+    }
+    boolean[] isDue = {false};
+    request.route((command, i) -> isDue[0] |= isDue(command, i));
+    if (isDue[0]) {
+      worker.locks().release();
+      throw locks.permitBusy();
+    }
+  }
+
+  private boolean isDue(Request command, int argument) {
+    Entry entry = command.key(argument, new Entry());
+    Shard shard = request.keyspace().shardOfSlot(entry.slot());
+    Partition partition = shard.isHeld() ? shard.partition(request.db().index()) : null;
+    return partition != null
+        && partition.findInMemory(entry)
+        && Math.min(entry.expireAt(), entry.fieldsExpireAt()) <= worker.expiryMillis();
   }
 
   /**
@@ -93,6 +125,7 @@ public final class RequestLocks {
         worker.effects().appendEach();
         worker.publishChanges();
       } finally {
+        worker.endExpiryLimit();
         request.keyspace().shard(shard).unlock();
       }
     }

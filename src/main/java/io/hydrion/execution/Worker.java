@@ -300,9 +300,19 @@ public final class Worker implements MessageSender {
     return expiryMillis;
   }
 
-  /** Lets no key count as expired that was alive at the given time, until the clock is read. */
-  public void limitExpiry(long millis) {
-    expiryMillis = Math.min(nowMillis, millis);
+  /**
+   * Keeps the keys alive that a running script may still lock, until the clock is read. This is for
+   * work that visits keys which nobody has named.
+   */
+  public void limitExpiry() {
+    if (depth == 0) {
+      expiryMillis = Math.min(nowMillis, context.keyspace().locks().undeclaredMillis());
+    }
+  }
+
+  /** Undoes {@link #limitExpiry}. */
+  void endExpiryLimit() {
+    expiryMillis = nowMillis;
   }
 
   // ---- running a client's batch

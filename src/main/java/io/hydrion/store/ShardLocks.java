@@ -236,7 +236,7 @@ public final class ShardLocks {
   public void beginUndeclaredAccessBriefly() {
     assert noneIsHeld();
     if (!undeclaredPermit.tryLockBriefly(() -> false)) {
-      throw new ShardBusyException(undeclaredPermit, false);
+      throw permitBusy();
     }
   }
 
@@ -256,6 +256,11 @@ public final class ShardLocks {
   /** Sets {@link #undeclaredMillis} until the caller releases the permit. */
   public void setUndeclaredMillis(long millis) {
     undeclaredMillis = millis;
+  }
+
+  /** Returns the exception with which a command waits until the permit has been released. */
+  public ShardBusyException permitBusy() {
+    return new ShardBusyException(undeclaredPermit, false);
   }
 
   /** Releases the permit for undeclared keys. The shard locks must be released first. */

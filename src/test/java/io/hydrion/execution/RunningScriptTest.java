@@ -23,6 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests what holds for a script although other clients are served while it runs or waits. */
 class RunningScriptTest {
@@ -341,6 +342,36 @@ class RunningScriptTest {
       server.run("DEBUG PAUSE-CRON 0");
       eventually(() -> assertThat(server.run("INFO stats")).doesNotContain("expired_keys:0"));
       server.awaitWatchdog(); // the cycle, which runs on the same thread, has ended
+      gate.open();
+
+      assertThat(client.read()).isEqualTo(2L);
+      eventually(() -> assertThat(server.run("DBSIZE")).isEqualTo("0"));
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "GET key",
+        "MGET key hash",
+        "SET key 2 XX",
+        "HGET hash f",
+        "MULTI,EXISTS key,EXEC",
+        "EVAL return(redis.call('get',KEYS[1])) 1 key",
+        "SCAN 0 COUNT 1000"
+      })
+  void undeclaredKeys_thatBecomeDueDuringAScript_areNotRemovedByOtherClients(String commands)
+      throws Exception {
+    try (GatedServer server = new GatedServer(directory)) {
+      server.run("SET key 1 PX 100");
+      server.run("HSETEX hash PX 100 FIELDS 1 f 1");
+      Gate gate = server.closeScriptGate();
+      TestSocket client = server.connect();
+      client.send(new String[] {"EVAL", WAIT + "return redis.call('exists', 'key', 'hash')", "0"});
+      gate.awaitReached();
+      server.clock.advanceMillis(101);
+      server.send(commands.split(","));
+      server.awaitLoop();
       gate.open();
 
       assertThat(client.read()).isEqualTo(2L);

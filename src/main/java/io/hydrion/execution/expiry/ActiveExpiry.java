@@ -343,8 +343,7 @@ public final class ActiveExpiry {
         if (partition != null && isOn() && mayRun.test(flags)) {
           Database db = worker.request().db();
           db.select(database);
-          // Keep the keys that a running script may still lock and expects to be alive.
-          worker.limitExpiry(context.keyspace().locks().undeclaredMillis());
+          worker.limitExpiry();
           isHeldBack |= worker.expiryMillis() < worker.nowMillis();
           looked = step.run(partition, db);
         }
