@@ -234,6 +234,36 @@ public class ReplayedLogTest {
     }
   }
 
+  /** The log deletes the expired field first, and with it the key and the key's TTL. */
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "HINCRBY h f 1",
+        "HINCRBYFLOAT h f 1",
+        "HSETNX h f 1",
+        "HSETEX h FNX FIELDS 1 f 1",
+        "HSETEX h KEEPTTL FIELDS 1 f 1",
+        "HSETEX h KEEPTTL FIELDS 2 g 1 f 1"
+      })
+  void writeThatRemovesTheLastExpiredField_makesANewHash(String write) throws Exception {
+    prepare(write);
+    TreeMap<String, String> before;
+    try (Hydrion server = start(clock)) {
+      HydrionClient client = server.newClient();
+      assertThat(run(client, "DEBUG", "SET-ACTIVE-EXPIRE", "0")).isEqualTo("OK");
+      run(client, "HSETEX h PX 10 FIELDS 1 f 5".split(" "));
+      run(client, "EXPIRE", "h", "1000");
+      clock.advanceMillis(10);
+      run(client, write.split(" "));
+      assertThat(run(client, "HGET", "h", "f")).isEqualTo("1");
+      assertThat(run(client, "TTL", "h")).isEqualTo("-1");
+      before = keys(server.port());
+    }
+    try (Hydrion server = start(clock)) {
+      assertSame(write, keys(server.port()), before);
+    }
+  }
+
   @Test
   void idempotentIds_surviveEntriesFromTheFuture_andExpireAsBefore() throws Exception {
     prepare("idempotent");

@@ -166,6 +166,24 @@ public final class HashCommands {
     return hash.findLive(request.buffer(i), request.offset(i), request.length(i));
   }
 
+  /**
+   * Opens a hash for a write that depends on the old state of its fields, which are every second
+   * argument from {@code first} on. Those that have expired are removed first. If that leaves no
+   * field, the key is deleted, so the write makes a new hash without the old one's TTL. The same
+   * happens where the log is replayed, because the removals precede the write there.
+   */
+  static HashValue withoutExpired(Request request, Entry entry, int first) {
+    HashValue hash = request.values().hash(entry);
+    if (!entry.exists() || !entry.hasFieldExpiry()) {
+      return hash;
+    }
+    for (int i = first; i < request.argc(); i += 2) {
+      findLive(request, hash, i);
+    }
+    request.db().signals().expiredFields(entry, hash);
+    return request.values().hash(entry);
+  }
+
   private static void get(Request request, RespWriter out) {
     Entry entry = request.key(1);
     if (!request.db().read(entry)) {
@@ -225,7 +243,7 @@ public final class HashCommands {
       throw new CommandError(Errors.NOT_INTEGER);
     }
     Entry entry = request.writeKey(1);
-    HashValue hash = request.values().hash(entry);
+    HashValue hash = withoutExpired(request, entry, 2);
     long value = 0;
     long expireAt = Partition.NEVER;
     if (findLive(request, hash, 2)) {
@@ -255,7 +273,7 @@ public final class HashCommands {
       throw new CommandError("ERR value is NaN or Infinity");
     }
     Entry entry = request.writeKey(1);
-    HashValue hash = request.values().hash(entry);
+    HashValue hash = withoutExpired(request, entry, 2);
     LongDouble value = LongDouble.ZERO;
     long expireAt = Partition.NEVER;
     if (findLive(request, hash, 2)) {
@@ -386,7 +404,7 @@ public final class HashCommands {
 
   private static void setIfMissing(Request request, RespWriter out) {
     Entry entry = request.writeKey(1);
-    HashValue hash = request.values().hash(entry);
+    HashValue hash = withoutExpired(request, entry, 2);
     if (findLive(request, hash, 2)) {
       out.integer(0);
       return;

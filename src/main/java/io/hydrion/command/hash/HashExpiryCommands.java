@@ -410,9 +410,11 @@ public final class HashExpiryCommands {
       out.integer(0);
       return;
     }
-    HashValue hash = request.values().hash(entry);
+    HashValue hash =
+        options.keeps || options.onlyNew || options.onlyOld
+            ? HashCommands.withoutExpired(request, entry, options.first)
+            : request.values().hash(entry);
     if (!options.allow(request, hash)) {
-      request.db().signals().expiredFields(entry, hash);
       out.integer(0);
       return;
     }
