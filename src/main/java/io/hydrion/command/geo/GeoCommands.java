@@ -9,6 +9,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.KeyFinders;
 import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.store.Entry;
 import io.hydrion.store.zset.SortedSetValue;
@@ -54,6 +55,7 @@ public final class GeoCommands {
               .keys(1, 1, 1, "RO ACCESS")
               .keys(KeySpec.keyword("STORE", 6, 0, 1, 0, "OW UPDATE"))
               .keys(KeySpec.keyword("STOREDIST", 6, 0, 1, 0, "OW UPDATE"))
+              .keysBy(KeyFinders.geoRadius(6))
               .complexity("O(N+log(M)), N = places near the circle, M = places in it")
               .summary(
                   "Finds members of a geospatial index within a radius of a point, and can store"
@@ -80,6 +82,7 @@ public final class GeoCommands {
               .keys(1, 1, 1, "RO ACCESS")
               .keys(KeySpec.keyword("STORE", 5, 0, 1, 0, "OW UPDATE"))
               .keys(KeySpec.keyword("STOREDIST", 5, 0, 1, 0, "OW UPDATE"))
+              .keysBy(KeyFinders.geoRadius(5))
               .complexity("O(N+log(M)), N = places near the circle, M = places in it")
               .summary(
                   "Finds members of a geospatial index within a radius of another member, and can"

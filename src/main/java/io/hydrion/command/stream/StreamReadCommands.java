@@ -12,6 +12,7 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.protocol.spec.KeyFinders;
 import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ValueType;
@@ -48,6 +49,7 @@ public final class StreamReadCommands {
                       + " min-idle-time:integer]^8.4.0 [NOACK] streams=<STREAMS key [key ...] id"
                       + " [id ...]>")
               .keys(KeySpec.keyword("STREAMS", 4, -1, 1, 2, "RO ACCESS"))
+              .keysBy(KeyFinders::readGroup)
               .trait(CommandTrait.GROWS_WITHOUT_DENYOOM)
               .complexity("O(N), N = entries returned")
               .summary("Reads streams as a consumer of a group, and can wait for new entries.")

@@ -30,12 +30,54 @@ public final class KeyFinders {
       } else if (arguments.is(i, "get") || arguments.is(i, "by")) {
         i++;
       } else if (arguments.is(i, "store") && i + 1 < arguments.argc()) {
-        stored = i + 1;
+        stored = ++i;
       }
     }
     to.key(1, "RO ACCESS");
     if (stored > 0) {
       to.key(stored, "OW UPDATE");
+    }
+    return true;
+  }
+
+  /**
+   * Returns the finder for a GEORADIUS command whose options begin at argument {@code from}. It
+   * reports the source, and the destinations of the last STORE and the last STOREDIST option.
+   */
+  public static KeyFinder geoRadius(int from) {
+    return (arguments, to) -> {
+      int stored = 0;
+      int distances = 0;
+      for (int i = from; i + 1 < arguments.argc(); i++) {
+        if (arguments.is(i, "store")) {
+          stored = ++i;
+        } else if (arguments.is(i, "storedist")) {
+          distances = ++i;
+        }
+      }
+      to.key(1, "RO ACCESS");
+      if (stored > 0) {
+        to.key(stored, "OW UPDATE");
+      }
+      if (distances > 0) {
+        to.key(distances, "OW UPDATE");
+      }
+      return true;
+    };
+  }
+
+  /** Reports the streams of XREADGROUP, whose group or consumer may itself be named STREAMS. */
+  public static boolean readGroup(Arguments arguments, KeyFinder.Keys to) {
+    for (int i = 1; i < arguments.argc(); i++) {
+      if (arguments.is(i, "group")) {
+        i += 2;
+      } else if (i > 3 && arguments.is(i, "streams")) { // it cannot precede the GROUP option
+        int streams = (arguments.argc() - i - 1) / 2;
+        for (int k = 1; k <= streams; k++) {
+          to.key(i + k, "RO ACCESS");
+        }
+        return streams > 0;
+      }
     }
     return true;
   }

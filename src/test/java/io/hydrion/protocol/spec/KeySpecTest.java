@@ -158,6 +158,46 @@ class KeySpecTest {
     assertThat(keys("tsort a store")).isEqualTo("a:RO+access");
   }
 
+  /** Locks, cluster routing and ACL rules all rely on the reported keys being those in use. */
+  @Test
+  void destinationNamedLikeAnOption_hidesNoLaterDestination() {
+    Map<String, List<String>> options =
+        Map.of(
+            "sort k", List.of("store"),
+            "georadius k 1 2 3 m", List.of("store", "storedist"),
+            "georadiusbymember k a 3 m", List.of("store", "storedist"));
+    options.forEach(
+        (head, words) -> {
+          for (String name : List.of("store", "storedist", "by", "get", "limit", "count")) {
+            for (String first : words) {
+              String line = head + " " + first + " " + name;
+              assertThat(keys(line + " asc"))
+                  .as(line)
+                  .isEqualTo("k:RO+access " + name + ":OW+update");
+              for (String second : words) {
+                assertThat(keys(line + " " + second + " d").split(" "))
+                    .as(line + " " + second)
+                    .contains("d:OW+update");
+              }
+            }
+          }
+        });
+  }
+
+  @Test
+  void groupOrConsumerNamedLikeAnOption_hidesNoStream() {
+    List<String> names = List.of("streams", "group", "count", "x");
+    for (String before : List.of("", "noack ", "count 1 ", "count 1 noack ", "group a b ")) {
+      for (String group : names) {
+        for (String consumer : names) {
+          String line =
+              "xreadgroup %sgroup %s %s streams s streams > >".formatted(before, group, consumer);
+          assertThat(keys(line)).as(line).isEqualTo("s:RO+access streams:RO+access");
+        }
+      }
+    }
+  }
+
   @Test
   void migrate_hasOneKeyOrMany() {
     assertThat(keys("tmigrate h 1 k 0 9 copy")).isEqualTo("k:RW+access+delete");
