@@ -67,6 +67,9 @@ public final class StreamReadCommands {
   private static final int ENTRIES = 1;
   private static final int HISTORY = 2;
 
+  /** The memory of an ID in a growing list. */
+  private static final int BYTES_PER_ID = 32;
+
   private final Request request;
   private final RespWriter out;
   private final boolean isGroup;
@@ -88,6 +91,9 @@ public final class StreamReadCommands {
    * time and delivery count before the claim.
    */
   private @Nullable LongArrayList[] claimed = {};
+
+  /** The pending IDs to return for each stream whose history is read, as two longs per entry. */
+  private @Nullable LongArrayList[] histories = {};
 
   // The planned reply for each stream: its kind, its first ID and its number of entries.
   private final int[] kinds;
@@ -326,8 +332,8 @@ public final class StreamReadCommands {
       try {
         int consumer = consumer(i, entry, from, isGiven);
         if (isHistory) {
-          n = limits == null ? most : fitting(stream, from, consumer, most);
-          if (from.firstPendingOf(consumer, id.ms, id.seq)) {
+          n = redeliver(i, stream, from, consumer, most);
+          if (n > 0) {
             // Signal the key as modified, because reading pending entries increments their delivery
             // counts.
             request.db().signals().invalidate(entry);
@@ -374,22 +380,36 @@ public final class StreamReadCommands {
   }
 
   /**
-   * Counts how many of the consumer's pending entries, from the current ID on, fit within MAXCOUNT
-   * and MAXSIZE.
+   * Counts a further delivery of the consumer's pending entries from the current ID on, and returns
+   * their number. Their IDs are kept for the reply, because the command may name the stream again
+   * and so give the consumer more pending entries.
    */
-  private long fitting(StreamValue stream, ConsumerGroup from, int consumer, long most) {
-    ReadLimits within = requireNonNull(limits);
-    long n = 0;
+  private long redeliver(int i, StreamValue stream, ConsumerGroup from, int consumer, long most) {
+    StreamCursor cursor = stream.cursor();
+    LongArrayList ids = new LongArrayList();
     for (boolean more = from.firstPendingOf(consumer, id.ms, id.seq);
-        more && n < most;
+        more && ids.size() / 2 < most;
         more = from.nextPendingOfConsumer()) {
-      boolean isThere = stream.cursor().find(from.pendingMs(), from.pendingSeq());
-      if (isThere && !within.add(stream.cursor(), false)) {
+      if (limits != null
+          && cursor.find(from.pendingMs(), from.pendingSeq())
+          && !limits.add(cursor, false)) {
         break;
       }
-      n++;
+      request.budget().reserve(BYTES_PER_ID);
+      ids.add(from.pendingMs());
+      ids.add(from.pendingSeq());
     }
-    return n;
+    for (int k = 0; k < ids.size(); k += 2) {
+      long ms = ids.getLong(k);
+      long seq = ids.getLong(k + 1);
+      if (cursor.find(ms, seq) && from.findPending(ms, seq)) {
+        from.setDelivery(request.now(), ConsumerGroup.incrementDeliveries(from.deliveries()));
+        StreamEffects.claim(request, keyAt(i), group, from, 0);
+      }
+    }
+    histories = histories.length == 0 ? new LongArrayList[streams] : histories;
+    histories[i] = ids;
+    return ids.size() / 2;
   }
 
   // ---- the CLAIM option of XREADGROUP
@@ -614,9 +634,8 @@ public final class StreamReadCommands {
     id.ms = starts[3 * i];
     id.seq = starts[3 * i + 1];
     long n = starts[3 * i + 2];
-    ConsumerGroup from = kinds[i] == HISTORY ? groupOf(stream) : null;
-    if (from != null) {
-      replyHistory(i, stream, from, n);
+    if (kinds[i] == HISTORY) {
+      replyHistory(stream, requireNonNull(histories[i]));
     } else {
       replyEntries(stream, n, minIdle >= 0 ? claimed[i] : null);
     }
@@ -671,30 +690,18 @@ public final class StreamReadCommands {
     }
   }
 
-  /** Writes the consumer's pending entries, and counts a further delivery of each. */
-  private void replyHistory(int i, StreamValue stream, ConsumerGroup from, long most) {
-    int name = group + 1;
-    int consumer = from.consumer(request.buffer(name), request.offset(name), request.length(name));
-    long n = 0;
-    for (boolean more = from.firstPendingOf(consumer, id.ms, id.seq);
-        more && n < most;
-        more = from.nextPendingOfConsumer()) {
-      n++;
-    }
-    out.array(n);
+  /** Writes pending entries. One that has been deleted from the stream has no fields. */
+  private void replyHistory(StreamValue stream, LongArrayList ids) {
+    out.array(ids.size() / 2);
     StreamCursor cursor = stream.cursor();
-    boolean more = from.firstPendingOf(consumer, id.ms, id.seq);
-    for (long k = 0; k < n && more; k++) {
-      if (cursor.find(from.pendingMs(), from.pendingSeq())) {
-        from.setDelivery(request.now(), ConsumerGroup.incrementDeliveries(from.deliveries()));
-        StreamEffects.claim(request, keyAt(i), group, from, 0);
+    for (int k = 0; k < ids.size(); k += 2) {
+      if (cursor.find(ids.getLong(k), ids.getLong(k + 1))) {
         StreamReplies.entry(out, cursor);
       } else {
         out.array(2);
-        out.bulkPair(from.pendingMs(), from.pendingSeq());
+        out.bulkPair(ids.getLong(k), ids.getLong(k + 1));
         out.nilArray();
       }
-      more = from.nextPendingOfConsumer();
     }
   }
 }

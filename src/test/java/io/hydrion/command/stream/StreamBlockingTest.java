@@ -116,6 +116,31 @@ class StreamBlockingTest {
   }
 
   @Test
+  void history_lacksWhatTheSameCommandDeliversLater() {
+    run("XADD s 1 a b");
+    run("XADD s 2 c d");
+    run("XGROUP CREATE s g 0");
+    run("XREADGROUP GROUP g c COUNT 1 STREAMS s >");
+    assertThat(run("XREADGROUP GROUP g c STREAMS s s 0 >"))
+        .isEqualTo(
+            List.of(
+                List.of("s", List.of(entry("1-0", "a", "b"))),
+                List.of("s", List.of(entry("2-0", "c", "d")))));
+    assertThat(run("XPENDING s g 2 2 1")).isEqualTo(List.of(List.of("2-0", "c", 0L, 1L)));
+  }
+
+  @Test
+  void history_hasNoEntryThatTheSameCommandClaimsLater() {
+    run("XADD s 1 a b");
+    run("XADD s 2 c d");
+    run("XGROUP CREATE s g 0");
+    run("XREADGROUP GROUP g other COUNT 1 STREAMS s >");
+    run("XREADGROUP GROUP g c STREAMS s >");
+    List<?> reply = (List<?>) run("XREADGROUP GROUP g c CLAIM 0 STREAMS s s 0 >");
+    assertThat(reply.getFirst()).isEqualTo(List.of("s", List.of(entry("2-0", "c", "d"))));
+  }
+
+  @Test
   void deletingWithReferences_respectsThemAsAsked() {
     run("XADD s 1 a b");
     run("XADD s 2 a b");
