@@ -244,15 +244,20 @@ public final class ArrayCommands {
     ArrayIndex.checkAll(request, 2, 1);
     Entry entry = request.writeKey(1);
     ArrayValue array = request.values().array(entry);
-    long removed = 0;
-    for (int i = 2; i < request.argc(); i += areRanges ? 2 : 1) {
-      long from = ArrayIndex.get(request, i);
-      long to = areRanges ? ArrayIndex.get(request, i + 1) : from;
-      boolean forward = Long.compareUnsigned(from, to) <= 0;
-      removed += array.remove(forward ? from : to, forward ? to : from);
-    }
-    if (removed > 0) {
-      request.db().signals().changedElements(entry, array, event, removed);
+    long before = array.size();
+    long removed;
+    try {
+      for (int i = 2; i < request.argc(); i += areRanges ? 2 : 1) {
+        long from = ArrayIndex.get(request, i);
+        long to = areRanges ? ArrayIndex.get(request, i + 1) : from;
+        boolean forward = Long.compareUnsigned(from, to) <= 0;
+        array.remove(forward ? from : to, forward ? to : from);
+      }
+    } finally { // a block that shrinks needs memory, so the removal may fail half-way
+      removed = before - array.size();
+      if (removed > 0) {
+        request.db().signals().changedElements(entry, array, event, removed);
+      }
     }
     out.integer(removed);
   }
