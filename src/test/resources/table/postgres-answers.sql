@@ -65,6 +65,17 @@ VALUES (1, 'a'), (2, 'b')
 SELECT column2, * FROM (VALUES (1, 'a')) v
 SELECT * FROM (VALUES (1, 'a')) v(x, y) UNION ALL VALUES (2, 'b')
 
+CREATE TABLE "T" AS SELECT 99 AS id
+SELECT * FROM "T" a, t b -- refused
+UPDATE "T" SET id = id + 1
+DROP TABLE "T"
+CREATE TABLE "Ids" AS SELECT id FROM t
+CREATE VIEW ids AS SELECT -id AS id FROM "Ids" WHERE id > 1
+SELECT * FROM ids
+SELECT * FROM "Ids"
+DROP VIEW ids
+DROP TABLE "Ids"
+
 -- Texts
 SELECT s LIKE 'a\_b', s LIKE 'a\%%', s ILIKE 'A\_B', s LIKE 'a\_b' ESCAPE '', s::varchar(2), upper(s), reverse(s), b::text, s ~ '^\w+$' FROM t
 SELECT split_part('abc', '', 1), split_part('a,b,', ',', -2), lpad('a', 3, ''), concat(true, 1.50, NULL), true || 'x', format('%s %% {} %s', 1, NULL), convert_from('\x41'::bytea, 'UTF8')

@@ -385,7 +385,7 @@ public final class TableCommands {
     int keys = (int) TableArguments.number(request, 1, 0, request.argc() - 2);
     TableStages stages = parser.parse(request, 2 + keys);
     Inputs inputs = inputs(request, keys, stages);
-    if (tryAnswerInline(inputs, stages, out)) {
+    if (!inputs.mayMeanView(request) && tryAnswerInline(inputs, stages, out)) {
       return;
     }
     DatabaseKey owner = cursorOwner(request, keys > 0);
@@ -590,6 +590,11 @@ public final class TableCommands {
       Map<String, Plan> scans = new LinkedHashMap<>();
       tables.forEach((key, stored) -> scans.put(key, new Plan.Scan(key, stored.version())));
       return scans;
+    }
+
+    /** Whether an unquoted name of a table means a view, of which a cached plan may not know. */
+    boolean mayMeanView(Request request) {
+      return tables.keySet().stream().anyMatch(key -> View.find(request, Bytes.lower(key)) != null);
     }
   }
 

@@ -13,6 +13,7 @@ import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.Placeholders;
+import io.hydrion.module.table.sql.text.SqlStatements;
 import io.hydrion.module.table.sql.text.TableName;
 import io.hydrion.util.text.Printable;
 import java.io.StringReader;
@@ -24,6 +25,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Properties;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
@@ -498,7 +500,9 @@ final class Planner {
     SqlTypes types = new SqlTypes(check);
     CalciteSchema database = CalciteSchema.createRootSchema(false, false);
     CalciteSchema schema = database.add(TableName.PUBLIC, new AbstractSchema());
-    tables.forEach((name, table) -> schema.add(name, new Relation(table)));
+    for (String name : visibleNames(text, tables.keySet())) {
+      schema.add(name, new Relation(Objects.requireNonNull(tables.get(name))));
+    }
     CalciteCatalogReader catalog =
         new CalciteCatalogReader(database, List.of(TableName.PUBLIC), types, config());
     SqlValidator validator =
@@ -531,6 +535,26 @@ final class Planner {
         placeholders.count(),
         cluster.getRexBuilder(),
         types.columns());
+  }
+
+  /**
+   * Returns the tables that Calcite may see. It ignores letter case, so of the names that differ
+   * only in that, it gets the one that the statement has.
+   */
+  private static Set<String> visibleNames(String text, Set<String> all) {
+    Set<String> visible = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
+    for (TableName table : SqlStatements.tables(text)) {
+      String name = table.name();
+      Set<String> meant = all.contains(name) ? Set.of(name) : all;
+      for (String key : meant.stream().filter(name::equalsIgnoreCase).toList()) {
+        if (!visible.add(key) && visible.stream().noneMatch(key::equals)) {
+          throw SqlState.FEATURE_NOT_SUPPORTED.error(
+              "'%s' and another table or view of the statement differ only in letter case", key);
+        }
+      }
+    }
+    visible.addAll(all);
+    return visible;
   }
 
   private static HepPlanner planner(HepProgram program) {

@@ -84,6 +84,19 @@ class ViewsTest extends StoreServers {
   }
 
   @Test
+  void view_isNotConfusedWithATableInAnotherLetterCase() {
+    check(
+        """
+        RENAME t Items
+        [Items] SELECT id FROM items => [[1], [2], [3]]
+        [Items] CREATE VIEW items AS SELECT id FROM "Items" WHERE id > 2
+        [Items] SELECT id FROM items => [[3]]
+        [Items] SELECT id FROM "Items" => [[1], [2], [3]]
+        [Items] SELECT * FROM items a, "Items" b => -ERR …differ only in letter case…
+        """);
+  }
+
+  @Test
   void view_showsTheCurrentRows() {
     check(
         """
