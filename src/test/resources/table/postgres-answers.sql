@@ -76,6 +76,18 @@ SELECT * FROM "Ids"
 DROP VIEW ids
 DROP TABLE "Ids"
 
+-- Correlated subqueries
+CREATE TABLE pairs (k INT, a INT, b INT, s TEXT)
+INSERT INTO pairs VALUES (1, 1, 1, 'x'), (2, 1, 4, 'y'), (4, 1, 2, 'z'), (5, 2, 5, 'w'), (6, NULL, 6, 'v')
+SELECT k, (SELECT string_agg(s, ',' ORDER BY b DESC) FROM pairs i WHERE i.a = o.a) FROM pairs o
+SELECT k, (SELECT string_agg(s, ',' ORDER BY b DESC) FROM pairs i WHERE i.k > o.a) FROM pairs o
+SELECT k, (SELECT count(*) FROM pairs i WHERE i.a = o.a AND i.a = o.k) FROM pairs o
+SELECT k FROM pairs o WHERE EXISTS (SELECT 1 FROM pairs i WHERE i.a = o.a AND o.k = i.a)
+SELECT k, EXISTS (SELECT 1 FROM (SELECT a, k AS v FROM pairs WHERE a = o.k) i WHERE i.a <> o.k AND o.a = i.v) FROM pairs o
+SELECT k, EXISTS (SELECT 1 FROM (SELECT a, k AS v FROM pairs WHERE k = o.k) i WHERE i.a <> o.k AND o.b = i.v AND i.a = o.a) FROM pairs o
+SELECT k, NULL::int IN (SELECT b FROM pairs i WHERE i.a = o.k), NULL NOT IN (SELECT b FROM pairs i WHERE i.a = o.k) FROM pairs o
+DROP TABLE pairs
+
 -- Texts
 SELECT s LIKE 'a\_b', s LIKE 'a\%%', s ILIKE 'A\_B', s LIKE 'a\_b' ESCAPE '', s::varchar(2), upper(s), reverse(s), b::text, s ~ '^\w+$' FROM t
 SELECT split_part('abc', '', 1), split_part('a,b,', ',', -2), lpad('a', 3, ''), concat(true, 1.50, NULL), true || 'x', format('%s %% {} %s', 1, NULL), convert_from('\x41'::bytea, 'UTF8')

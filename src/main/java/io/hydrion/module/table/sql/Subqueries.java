@@ -135,7 +135,15 @@ final class Subqueries {
   private static RexNode normalize(RexSubQuery subquery) {
     RelNode rows = normalize(subquery.rel);
     if (!subquery.getOperator().equals(SqlStdOperatorTable.SOME_NE)) {
-      return subquery.clone(rows);
+      // Hide a constant NULL, for which Calcite ignores that a correlated subquery may be empty.
+      RexBuilder builder = rows.getCluster().getRexBuilder();
+      List<RexNode> left = new ArrayList<>(subquery.operands);
+      left.replaceAll(
+          value ->
+              RexUtil.isNullLiteral(value, true)
+                  ? builder.makeCall(value.getType(), Operators.CAST, List.of(value))
+                  : value);
+      return subquery.clone(subquery.getType(), left).clone(rows);
     }
     return rows.getCluster()
         .getRexBuilder()
@@ -239,8 +247,8 @@ final class Subqueries {
   }
 
   /**
-   * Returns whether a correlated subquery only filters by the outer row, followed by at most one
-   * aggregation.
+   * Returns whether a correlated subquery has one filter by the outer row, followed by at most one
+   * aggregation. Of several such filters, Calcite may lose a condition.
    */
   private static boolean isSimple(Correlate join) {
     RelNode rows = join.getRight();
@@ -248,32 +256,56 @@ final class Subqueries {
       rows = project.getInput();
     }
     if (rows instanceof Aggregate groups
-        && groups.getGroupSets().size() == 1
+        && hasPlainCalls(groups)
         && (groups.getGroupCount() > 0 || join.getJoinType() == JoinRelType.LEFT)) {
       rows = groups.getInput();
     }
     CorrelationId row = join.getCorrelationId();
-    if (!refersTo(row, rows)) {
-      return false;
-    }
+    List<Filter> filters = new ArrayList<>();
     while (rows instanceof Filter || (rows instanceof Project project && isPlain(project))) {
+      if (rows instanceof Filter filter && RexUtil.containsCorrelation(filter.getCondition())) {
+        filters.add(filter);
+      }
       rows = rows.getInput(0);
     }
-    return !(rows instanceof Correlate) && !refersTo(row, rows) && areSimple(rows);
+    return filters.size() == 1
+        && refersTo(row, filters.getFirst())
+        && equatesEachValueOnce(filters.getFirst())
+        && !(rows instanceof Correlate)
+        && !refersTo(row, rows)
+        && areSimple(rows);
+  }
+
+  /**
+   * Calcite replaces an outer column by the value that it is equated with. That goes wrong if two
+   * equalities share an operand, as in {@code a = outer.x AND a = outer.y}.
+   */
+  private static boolean equatesEachValueOnce(Filter filter) {
+    List<RexNode> operands =
+        RelOptUtil.conjunctions(filter.getCondition()).stream()
+            .filter(term -> term.isA(Set.of(SqlKind.EQUALS, SqlKind.IS_NOT_DISTINCT_FROM)))
+            .filter(RexUtil::containsCorrelation)
+            .flatMap(term -> ((RexCall) term).getOperands().stream())
+            .toList();
+    return Set.copyOf(operands).size() == operands.size();
   }
 
   /**
    * Returns whether Calcite's decorrelator is safe for an aggregation. It drops constant group keys
-   * anywhere in the plan, which wrongly yields a row for empty input. We also avoid it for
-   * aggregates with an ORDER BY or constant arguments.
+   * anywhere in the plan, which wrongly yields a row for empty input.
    */
   private static boolean hasPlainKeys(Aggregate groups) {
+    return hasPlainCalls(groups)
+        && (groups.getGroupCount() == 0
+            || groups.getGroupSet().intersects(variables(groups.getInput())));
+  }
+
+  /** Calcite's decorrelator mishandles grouping sets, and an aggregate's ORDER BY or constants. */
+  private static boolean hasPlainCalls(Aggregate groups) {
     return groups.getGroupSets().size() == 1
         && groups.getAggCallList().stream()
             .allMatch(
-                call -> call.getArgList().size() < 2 && call.getCollation().getKeys().isEmpty())
-        && (groups.getGroupCount() == 0
-            || groups.getGroupSet().intersects(variables(groups.getInput())));
+                call -> call.getArgList().size() < 2 && call.getCollation().getKeys().isEmpty());
   }
 
   /** Returns the output columns of a plan node that are not computed from constants alone. */
