@@ -88,6 +88,11 @@ SELECT k, EXISTS (SELECT 1 FROM (SELECT a, k AS v FROM pairs WHERE k = o.k) i WH
 SELECT k, NULL::int IN (SELECT b FROM pairs i WHERE i.a = o.k), NULL NOT IN (SELECT b FROM pairs i WHERE i.a = o.k) FROM pairs o
 DROP TABLE pairs
 
+-- Arrays
+SELECT id, day = ANY('{2026-01-01 01:00,2026-01-31 00:00}'::timestamp[]), ts = ANY('{2026-03-29 02:30}'::date[]), day <> ALL('{2026-01-01 00:00Z}'::timestamptz[]) FROM t
+SELECT id, ts = ANY('{2026-10-25 03:30:00.5+01,NULL}'::timestamptz[]), tz = ANY('{2026-10-25 00:30+05}'::timestamp[]), tz = ANY('{2026-10-25 00:30}'::date[]) FROM t
+SELECT id, r = ANY('{0.1}'::float8[]), r = ANY('{0.1}'::real[]), r = ANY('{0.1}'::numeric[]), p = ANY('{0.3}'::numeric[]), '1' = ANY('{01}'::int[]), s = ANY('{a_b}'::varchar[]) FROM t
+
 -- Texts
 SELECT s LIKE 'a\_b', s LIKE 'a\%%', s ILIKE 'A\_B', s LIKE 'a\_b' ESCAPE '', s::varchar(2), upper(s), reverse(s), b::text, s ~ '^\w+$' FROM t
 SELECT split_part('abc', '', 1), split_part('a,b,', ',', -2), lpad('a', 3, ''), concat(true, 1.50, NULL), true || 'x', format('%s %% {} %s', 1, NULL), convert_from('\x41'::bytea, 'UTF8')

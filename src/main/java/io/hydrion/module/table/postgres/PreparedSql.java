@@ -5,6 +5,7 @@ import static io.hydrion.module.table.postgres.PostgresException.NOT_SUPPORTED;
 import static io.hydrion.module.table.postgres.PostgresException.PROTOCOL_VIOLATION;
 
 import io.hydrion.module.table.catalog.CatalogCall;
+import io.hydrion.module.table.data.PostgresType;
 import io.hydrion.module.table.sql.text.SqlLexer;
 import io.hydrion.module.table.sql.text.SqlStatements;
 import io.hydrion.util.Bytes;
@@ -105,9 +106,8 @@ final class PreparedSql {
     int copied = 0;
     boolean isInArray = false;
     for (SqlLexer in = new SqlLexer(text); !in.isAtEnd(); in.next()) {
-      boolean isQuantifier =
-          (in.isAt("any", "(") || in.isAt("all", "(")) && in.peek(2).text().matches("\\$\\d{1,5}");
-      int index = isQuantifier ? Integer.parseInt(in.peek(2).text().substring(1)) - 1 : -1;
+      int index = arrayParameter(in);
+      boolean isQuantifier = index >= 0;
       if (isQuantifier) {
         isInArray = parameterTypes[index] == UNSPECIFIED;
         arrays.set(index, isInArray);
@@ -119,6 +119,33 @@ final class PreparedSql {
       isInArray &= !in.isAt(")") || in.isAt(")", "[");
     }
     return arrays.isEmpty() ? this : new PreparedSql(rest + text.substring(copied), parameterTypes);
+  }
+
+  /** Returns the parameter's index if the lexer is at {@code ANY($n} or {@code ALL($n}, or -1. */
+  private static int arrayParameter(SqlLexer in) {
+    return (in.isAt("any", "(") || in.isAt("all", "(")) && in.peek(2).text().matches("\\$\\d{1,5}")
+        ? Integer.parseInt(in.peek(2).text().substring(1)) - 1
+        : -1;
+  }
+
+  /**
+   * Returns the text with a cast after each array parameter, since TABLE.SQL has no array types.
+   */
+  String textWithArrayTypes() {
+    if (Arrays.stream(parameterTypes).allMatch(oid -> PostgresType.elementOf(oid) == null)) {
+      return text;
+    }
+    StringBuilder typed = new StringBuilder();
+    int copied = 0;
+    for (SqlLexer in = new SqlLexer(text); !in.isAtEnd(); in.next()) {
+      int index = arrayParameter(in);
+      PostgresType element = index < 0 ? null : PostgresType.elementOf(parameterTypes[index]);
+      if (element != null && in.peek(3).is(")")) {
+        typed.append(text, copied, in.peek(2).end()).append("::" + element.typeName() + "[]");
+        copied = in.peek(2).end();
+      }
+    }
+    return typed + text.substring(copied);
   }
 
   void setDescribed(List<ResultColumn> columns) {

@@ -128,7 +128,7 @@ final class SqlExecutor {
     List<Object> command =
         new ArrayList<>(List.of(isChange ? "TABLE.SQL" : "TABLE.SQL_RO", keys.size()));
     command.addAll(keys);
-    command.add(statement.text);
+    command.add(statement.textWithArrayTypes());
     try (BlockingConnection.Scope memory = client.newScope()) {
       memory.add(2 * statement.bytes());
       if (statement.usedParameters > 0) {

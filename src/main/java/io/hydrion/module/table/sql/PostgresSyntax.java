@@ -14,6 +14,8 @@ final class PostgresSyntax {
 
   private static final Pattern PLACEHOLDER = Pattern.compile("\\?|\\$\\d+");
 
+  private static final String[] ARRAY_CAST = {"::", "\\w+", "\\[", "]"};
+
   private PostgresSyntax() {}
 
   static boolean isPlaceholder(Token token) {
@@ -136,7 +138,8 @@ final class PostgresSyntax {
   /**
    * Turns {@code = ANY (array)} into IN, and {@code <> ALL (array)} into NOT IN. Drivers write the
    * array as {@code ARRAY[1, 2]}, or as a string or parameter like <code>{1,2}</code>, which is
-   * marked by a call of {@link #ARRAY}.
+   * marked by a call of {@link #ARRAY}. Its second argument is the name of the elements' type,
+   * which is empty without a cast.
    */
   private static void array(List<Token> tokens) {
     Token sign = tokens.getFirst();
@@ -149,10 +152,15 @@ final class PostgresSyntax {
     if (remove(array, "ARRAY", "\\[")) {
       array.stream().filter(token -> token.image.equals("]")).findFirst().ifPresent(array::remove);
     } else {
-      remove(array.subList(1, array.size()), "::", "\\w+", "\\[", "]");
+      List<Token> cast = array.subList(1, array.size());
+      String typeName = startsWith(cast, ARRAY_CAST) ? Bytes.upper(cast.get(1).image) : "";
+      remove(cast, ARRAY_CAST);
+      Token type = Tokens.token(SqlBabelParserImpl.QUOTED_STRING, sign);
+      type.image = "'" + typeName + "'";
       Token name = Tokens.token(SqlBabelParserImpl.IDENTIFIER, sign);
       name.image = ARRAY;
-      array.add(1, Tokens.token(SqlBabelParserImpl.RPAREN, sign));
+      array.addAll(1, Tokens.tokens(sign, SqlBabelParserImpl.COMMA, SqlBabelParserImpl.RPAREN));
+      array.add(2, type);
       array.addAll(0, List.of(name, Tokens.token(SqlBabelParserImpl.LPAREN, sign)));
     }
     tokens.set(1, Tokens.token(SqlBabelParserImpl.IN, sign));

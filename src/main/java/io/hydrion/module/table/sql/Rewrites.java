@@ -286,13 +286,16 @@ final class Rewrites {
   private static @Nullable SqlNode inArray(SqlBasicCall in, SqlNodeList list) {
     if (list.size() != 1
         || !(list.getFirst() instanceof SqlBasicCall array)
-        || !array.getOperator().getName().equals(PostgresSyntax.ARRAY)) {
+        || !array.getOperator().getName().equals(PostgresSyntax.ARRAY)
+        || array.operandCount() != 2) {
       return null;
     }
     return negatedIf(
         in.getKind() == SqlKind.NOT_IN,
         ScalarFunctions.createCall(
-            "$IN_ARRAY", in.getParserPosition(), List.of(in.operand(0), array.operand(0))));
+            "$IN_ARRAY",
+            in.getParserPosition(),
+            List.of(in.operand(0), array.operand(0), array.operand(1))));
   }
 
   private static SqlNode negatedIf(boolean isNegated, SqlNode test) {

@@ -11,6 +11,7 @@ import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.TimeSettings;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Branch;
 import io.hydrion.module.table.expression.Expression.Literal;
@@ -23,6 +24,7 @@ import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.module.table.expression.TextFormats;
 import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.SourceText;
+import io.hydrion.module.table.sql.text.TypeNames;
 import io.hydrion.util.Bytes;
 import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
@@ -237,7 +239,7 @@ final class ScalarFunctions {
     add("$TEXT", List::getFirst, ReturnTypes.VARCHAR, 1, VARCHAR);
     add(
         SqlBasicFunction.create(
-            "$IN_ARRAY", ReturnTypes.BOOLEAN_FORCE_NULLABLE, OperandTypes.ANY_ANY),
+            "$IN_ARRAY", ReturnTypes.BOOLEAN_FORCE_NULLABLE, OperandTypes.ONE_OR_MORE),
         ScalarFunctions::inArray);
     add(
         SqlBasicFunction.create("$NUMERIC", ScalarFunctions::numericType, OperandTypes.ANY)
@@ -448,25 +450,56 @@ final class ScalarFunctions {
     return Expressions.cast(a.getFirst(), Type.TEXT);
   }
 
-  /** Tests whether a value is in a constant array, which is given as text. */
+  /** Tests whether a value is in a constant array, given as text and its elements' type name. */
   private static Expression inArray(List<Expression> a, TimeSettings settings) {
-    if (!(a.getLast() instanceof Literal array) || !array.type().equals(Type.TEXT)) {
+    if (a.size() != 3 || !(a.get(1) instanceof Literal array) || !array.type().equals(Type.TEXT)) {
       throw Scalars.unsupported("ANY or ALL of a single value");
     }
     if (!(array.value() instanceof byte[] text)) {
       return new Literal(Type.BOOL, null);
     }
-    Type type = a.getFirst().type();
+    Expression value = a.getFirst();
+    Type type = elementType(a.getLast(), value.type());
+    if (value instanceof Literal constant
+        && constant.type().equals(Type.TEXT)
+        && constant.value() instanceof byte[] untyped) {
+      value = element(new String(untyped, StandardCharsets.UTF_8), type, settings);
+    }
+    // Times of different types are compared in the session's zone, as the more precise type.
+    Type common = type;
+    if (type.isTime() && value.type().isTime()) {
+      common =
+          type.equals(Type.DATE) || value.type().equals(Type.TIMESTAMPTZ) ? value.type() : type;
+      value = SqlCasts.cast(value, common, settings);
+    }
     List<Literal> list = new ArrayList<>();
     for (String element : SourceText.arrayElements(new String(text, StandardCharsets.UTF_8))) {
+      Literal one = element == null ? new Literal(common, null) : element(element, type, settings);
       list.add(
-          element == null
-              ? new Literal(type, null)
-              : type.isTime()
-                  ? SourceText.literal(element, type, settings)
-                  : Parameters.of(List.of(element)).operand(0, type));
+          !common.equals(type) && one.value() instanceof Long time
+              ? element(ValueText.format(type, time), common, settings)
+              : one);
     }
-    return list.isEmpty() ? Expressions.FALSE : Expressions.in(a.getFirst(), list);
+    return list.isEmpty() ? Expressions.FALSE : Expressions.in(value, list);
+  }
+
+  /** Without a type, or with one for texts, the elements take the type of the tested value. */
+  private static Type elementType(Expression name, Type tested) {
+    String word =
+        name instanceof Literal constant && constant.value() instanceof byte[] text
+            ? Bytes.string(text)
+            : "";
+    Type type =
+        word.matches("NUMERIC|DECIMAL")
+            ? Type.decimal(Type.MAX_PRECISION, 0)
+            : TypeNames.find(word);
+    return type == null || type.equals(Type.TEXT) ? tested : type;
+  }
+
+  private static Literal element(String text, Type type, TimeSettings settings) {
+    return type.isTime()
+        ? SourceText.literal(text, type, settings)
+        : Parameters.of(List.of(text)).operand(0, type);
   }
 
   /** Reads a text as a TIMESTAMP by a template of TO_TIMESTAMP or TO_DATE. */

@@ -96,6 +96,14 @@ class PostgresProtocolTest extends PostgresFixture {
   }
 
   @Test
+  void parameterOfAny_keepsTheDeclaredTypeOfItsElements() throws IOException {
+    byte[] instants = Bytes.of("{2026-01-01 13:00+01}");
+    client.send('P', "", "SELECT 7 WHERE TIMESTAMP '2026-01-01 12:00' = ANY($1)", ONE, 1185);
+    client.send('B', "", "", NONE, ONE, instants.length, instants, NONE);
+    assertThat(client.send('E', "", 0).sync()).as(client.lastError).contains("<SELECT 1>");
+  }
+
+  @Test
   void parameter_thatPostgreSqlWouldRewrite_isRefused() throws IOException {
     assertThat(client.send('P', "", "SELECT $1 -> 'a'", ONE, 3802).sync()).isEqualTo("E0A000 ZI");
     assertThat(client.lastError).contains("JSONB");
