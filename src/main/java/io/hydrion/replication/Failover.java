@@ -127,6 +127,7 @@ public final class Failover {
   private @Nullable Replica await(@Nullable Replica target, long timeoutMillis, boolean isForced) {
     long until = timeoutMillis == 0 ? Long.MAX_VALUE : clock.millis() + timeoutMillis;
     replication.context().keyspace().awaitAdmittedCommands();
+    pause.awaitModuleWrites();
     replicas.askAll();
     long asked = replication.history().offset();
     while (isWaiting()) {

@@ -356,6 +356,7 @@ public final class PrimaryLink implements Runnable {
         // A former primary must stop adding its own writes to the replication stream now, so that
         // the offset that it sends in PSYNC stays valid.
         if (replication.history().isOwn()) {
+          replication.context().pause().awaitModuleWrites();
           applier.runAlone(replication.history()::follow);
         }
         follow(introduce(handshake), handshake, applier, primary, opened);

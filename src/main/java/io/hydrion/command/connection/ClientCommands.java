@@ -423,8 +423,10 @@ public final class ClientCommands {
             pause.begin(mode, request.now() + request.longAt(2));
             return null;
           };
-      // Wait for running scripts, because operators rely on no write following the reply.
-      out.okOr(request.locks().betweenCommands(begin));
+      // Wait for the writes in progress, because operators rely on no write following the reply.
+      String error = request.locks().betweenCommands(begin);
+      pause.awaitModuleWrites();
+      out.okOr(error);
     }
   }
 

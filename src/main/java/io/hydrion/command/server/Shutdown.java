@@ -132,6 +132,9 @@ public final class Shutdown {
       // Wait before taking the shutdown lock, so that a SHUTDOWN NOSAVE can end an endless script.
       keyspace.awaitAdmittedCommands();
     }
+    if (!options.contains(ShutdownOption.NOW) && !replicas.connected().isEmpty()) {
+      pause.awaitModuleWrites();
+    }
     synchronized (this) {
       // A concurrent shutdown finished or was aborted meanwhile.
       if (isPrepared || aborts != abortsBefore) {

@@ -43,6 +43,8 @@ public final class Pause {
   /** How many calls of {@link #holdWrites} have not been ended. */
   private volatile int holds;
 
+  private volatile Runnable awaitModuleWrites = () -> {};
+
   public Pause(Clock clock, Scheduler timers, ServerFlags serverFlags) {
     this.clock = clock;
     this.timers = timers;
@@ -66,6 +68,19 @@ public final class Pause {
   public synchronized void holdWrites() {
     holds++;
     serverFlags.restrict(ServerFlags.PAUSED, true);
+  }
+
+  /** Sets the task that implements {@link #awaitModuleWrites}. */
+  public void setAwaitModuleWrites(Runnable task) {
+    awaitModuleWrites = task;
+  }
+
+  /**
+   * Waits until the admitted writes that hold no shard lock, such as event appends, are in the
+   * replication stream. Call this after writes have been stopped.
+   */
+  public void awaitModuleWrites() {
+    awaitModuleWrites.run();
   }
 
   /** Ends one call of {@link #holdWrites}. */

@@ -89,6 +89,7 @@ public final class EventReplication implements ReplicatedState {
     hooks.setListener(this::propagate);
     hooks.confirm(this::confirm);
     hooks.confirmReads(() -> confirmRead(store));
+    pause.setAwaitModuleWrites(hooks::awaitEnd);
   }
 
   private @Nullable AppendException refusal() {
@@ -176,7 +177,7 @@ public final class EventReplication implements ReplicatedState {
   }
 
   private synchronized void propagate(long end, byte[] a, int off, int len) {
-    if (journal.hasReaders() && replication.link() == null && replication.replicas().takeEvents()) {
+    if (journal.hasReaders() && journal.isLeading() && replication.replicas().takeEvents()) {
       int size = Long.BYTES + len;
       int digits = Bytes.decimalLength(size);
       byte[] command;

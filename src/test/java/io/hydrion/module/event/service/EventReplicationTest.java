@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
+import io.hydrion.TestServers;
 import io.hydrion.replication.FakeReplica;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
@@ -16,10 +17,14 @@ import io.hydrion.util.Bytes;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.Callable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Replicas have the events of their primary, in the same order and at the same positions. */
 class EventReplicationTest {
@@ -114,6 +119,85 @@ class EventReplicationTest {
       awaitLink(replica);
       append(primary, "a", 1, 2);
       assertThat(reader.reply(20_000)).contains("data 1");
+    }
+  }
+
+  /**
+   * Sends a command while an append has been written but not yet passed to the replicas. The append
+   * continues once the server waits for it, or has gone on without it.
+   */
+  private static void sendDuringAppend(
+      Hydrion primary, RawSocket client, String command, Callable<Boolean> hasGoneOn)
+      throws Exception {
+    try (RawSocket writer = new RawSocket(primary.port())) {
+      synchronized (TestServers.engine(primary).replication().replicatedState()) {
+        writer.send("EVENT.APPEND", "a", "late");
+        soon().until(() -> run(primary, "EVENT.READ", "a").contains("late"));
+        client.send(command.split(" "));
+        soon().until(() -> isWaitingForAppends() || hasGoneOn.call());
+      }
+    }
+  }
+
+  private static boolean isWaitingForAppends() {
+    return Thread.getAllStackTraces().values().stream()
+        .flatMap(Arrays::stream)
+        .anyMatch(frame -> frame.getMethodName().equals("awaitEnd"));
+  }
+
+  private static boolean hasLink(Hydrion server) {
+    return run(server, "INFO", "replication").contains("master_link_status:up");
+  }
+
+  @Test
+  void failover_includesTheAppendInProgress() throws Exception {
+    Hydrion primary = start("primary");
+    Hydrion replica = start("replica");
+    follow(replica, primary);
+    append(primary, "a", 0, 1);
+    assertThat(run(primary, "WAIT", "1", "0")).isEqualTo("1");
+    try (RawSocket client = new RawSocket(primary.port())) {
+      sendDuringAppend(primary, client, "FAILOVER", () -> hasLink(primary));
+    }
+    awaitLink(primary);
+    assertThat(run(replica, "EVENT.READ", "a")).contains("late");
+  }
+
+  @Test
+  void formerPrimary_keepsNoEventThatItsSuccessorLacks() throws Exception {
+    Hydrion primary = start("primary");
+    Hydrion replica = start("replica");
+    follow(replica, primary);
+    append(primary, "a", 0, 1);
+    assertThat(run(primary, "FAILOVER")).isEqualTo("OK");
+    awaitLink(primary);
+    assertThat(run(primary, "REPLICAOF", "NO", "ONE")).isEqualTo("OK");
+    try (RawSocket client = new RawSocket(replica.port())) {
+      String command = "REPLICAOF 127.0.0.1 " + primary.port();
+      sendDuringAppend(replica, client, command, () -> hasLink(replica));
+    }
+    awaitLink(replica);
+    assertThat(events(replica)).isEqualTo(events(primary));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"CLIENT PAUSE 1000000 WRITE", "SHUTDOWN NOSAVE"})
+  void commandThatStopsWrites_waitsForTheAppendInProgress(String command) throws Exception {
+    Hydrion primary = start("primary");
+    Hydrion replica = start("replica");
+    follow(replica, primary);
+    append(primary, "a", 0, 1);
+    assertThat(run(primary, "WAIT", "1", "0")).isEqualTo("1");
+    try (RawSocket client = new RawSocket(primary.port())) {
+      sendDuringAppend(
+          primary,
+          client,
+          command,
+          () -> {
+            assertThat(client.reply(0)).isNull();
+            return false;
+          });
+      soon().until(() -> run(replica, "EVENT.READ", "a").contains("late"));
     }
   }
 
