@@ -55,8 +55,12 @@ final class HandlerRunner {
     Effects effects = worker.effects();
     effects.begin();
     long changes = worker.stats().dirty;
+    long errors = out.errors();
     boolean hasRun = handle(request, handler, out, effects);
     if (serverFlags.hasCommandHooks()) {
+      worker.hasWritten |=
+          worker.stats().dirty != changes
+              || (hasRun && out.errors() == errors && request.isWrite());
       commitWithHooks(request, out, written, changes, hasRun);
     } else {
       assert !needsHooks(worker) || serverFlags.hasCommandHooks() : "enableCommandHooks is missing";
@@ -133,7 +137,7 @@ final class HandlerRunner {
     }
     awaitLogIfRead(request);
     if (!worker.isNested()) {
-      hold(worker, request.session(), out, written, worker.stats().dirty != changes);
+      hold(worker, request.session(), out, written);
     }
   }
 
@@ -220,17 +224,17 @@ final class HandlerRunner {
 
   /**
    * Makes a reply wait for replicas if it can show a write that they have not confirmed: its
-   * command has changed data, or has read some. This is the one rule for all commands. A read waits
+   * command has written data, or has read some. This is the one rule for all commands. A read waits
    * for all changes so far, since nothing records which of them it has seen.
    */
-  private void hold(
-      Worker worker, Session session, RespWriter out, long written, boolean isChange) {
+  private void hold(Worker worker, Session session, RespWriter out, long written) {
+    boolean isChange = worker.hasWritten;
     // A read that began on a primary waits, and then fails, even if the node has been demoted
     // since.
     boolean waits =
-        isChange
-            ? serverFlags.mayHold(true) && serverFlags.holds(session, true)
-            : worker.hasReadAsPrimary && serverFlags.needsAll(session, false);
+        (isChange && serverFlags.mayHold(true) && serverFlags.holds(session, true))
+            || (worker.hasReadAsPrimary && serverFlags.needsAll(session, false));
+    worker.hasWritten = false;
     worker.hasReadAsPrimary = false;
     if (waits && !session.isPrimary() && out.drained() + out.length() > written) {
       worker.holdReply(out, written, isChange, serverFlags.needsAll(session, isChange));

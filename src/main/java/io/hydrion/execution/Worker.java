@@ -125,6 +125,12 @@ public final class Worker implements MessageSender {
   boolean hasReadAsPrimary;
 
   /**
+   * Whether the running command, or one nested in it, has changed data or is a successful write. A
+   * write that changes nothing counts, because it may be the retry of an unconfirmed one.
+   */
+  boolean hasWritten;
+
+  /**
    * The current client's batch of long-running commands that is about to be handed to another
    * thread, or null.
    */
@@ -410,6 +416,7 @@ public final class Worker implements MessageSender {
     servedUnconfirmed = null;
     hasQueuedOwnMessage = false;
     hasReadAsPrimary = false;
+    hasWritten = false;
     nestedMicros = 0;
     nestedQueryNanos = 0;
   }

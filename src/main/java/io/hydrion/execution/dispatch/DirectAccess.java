@@ -296,9 +296,8 @@ public final class DirectAccess {
 
   public boolean delete(byte[] key) {
     Caller caller = begin(key, CommandFlags.WRITE);
-    boolean found = false;
     try {
-      found = caller.db.write(caller.entry);
+      boolean found = caller.db.write(caller.entry);
       if (found) {
         caller.db.delete(caller.entry, "del");
         caller.worker.effects().named().begin(0, 2).word("DEL").bytes(key);
@@ -307,7 +306,7 @@ public final class DirectAccess {
       }
       return found;
     } finally {
-      end(caller, found);
+      end(caller, true);
     }
   }
 
