@@ -624,15 +624,14 @@ public final class PrimaryLink implements Runnable {
 
   /**
    * Returns the replication offset up to which the append log is fsynced, or -1 if appendonly is
-   * off.
+   * off or the log still lacks its initial snapshot.
    */
   private long synced(long offset) {
     AppendLog log = replication.context().journal().log();
-    if (log == null || !replication.durability().isWanted()) {
+    if (log == null
+        || !replication.durability().isWanted()
+        || replication.durability().isIncomplete()) {
       return -1;
-    }
-    if (replication.durability().isIncomplete()) {
-      return 0; // the append log lacks its initial snapshot, so a restart would not load it yet
     }
     if (log.syncedPosition() >= loggedPosition) {
       syncedOffset = loggedOffset;

@@ -68,7 +68,7 @@ public final class Replica {
   private volatile boolean acknowledges = true;
   private volatile long acknowledged;
   private volatile boolean hasAcknowledged;
-  private volatile long synced;
+  private volatile long synced = -1;
   private volatile long lastContactMillis;
   private volatile long laggingSinceMillis;
   private volatile @Nullable Backlog backlog;
@@ -235,7 +235,7 @@ public final class Replica {
     return hasAcknowledged;
   }
 
-  /** Returns the replication offset up to which the replica has fsynced its append log. */
+  /** Returns the replication offset up to which the replica has fsynced its append log, or -1. */
   public long synced() {
     return synced;
   }

@@ -472,11 +472,14 @@ public final class Replicas {
     onAcknowledged = task;
   }
 
-  /** How many replicas have reached an offset. */
+  /**
+   * How many replicas have reached an offset. Even offset 0 needs an acknowledgement, since it
+   * covers all writes made before the first replica connected.
+   */
   public int count(long offset, ToLongFunction<Replica> reached) {
     int count = 0;
     for (Replica replica : online) {
-      count += reached.applyAsLong(replica) >= offset ? 1 : 0;
+      count += replica.hasAcknowledged() && reached.applyAsLong(replica) >= offset ? 1 : 0;
     }
     return count;
   }
@@ -492,7 +495,7 @@ public final class Replicas {
     Set<String> missing = new HashSet<>(ids);
     for (Replica replica : online) {
       if (ids.contains(replica.nodeId())) {
-        least = Math.min(least, replica.acknowledged());
+        least = Math.min(least, replica.hasAcknowledged() ? replica.acknowledged() : -1);
         missing.remove(replica.nodeId());
       }
     }

@@ -106,6 +106,55 @@ class ConfirmedRepliesTest {
     }
   }
 
+  /** A retry changes nothing, but its reply tells the client that the write is safe. */
+  @Test
+  void retryOfAnUnconfirmedWrite_waitsToo() throws IOException {
+    start("min-replicas-sync", "1", "min-replicas-sync-timeout", "1");
+    try (RawSocket client = new RawSocket(server.port())) {
+      for (String write :
+          List.of(
+              "SADD s a",
+              "ZADD z 1 a",
+              "SET k a NX",
+              "HSETNX h f a",
+              "DEL k",
+              "EVAL return(redis.call('SADD','s','b')) 0",
+              "FLUSHDB")) {
+        assertThat(client.call(write.split(" "))).as(write).isEqualTo(ERROR);
+        assertThat(client.call(write.split(" "))).as(write + " again").isEqualTo(ERROR);
+      }
+      client.call("MULTI");
+      client.call("DEL", "k");
+      assertThat(client.call("EXEC")).isEqualTo(ERROR);
+      assertThatThrownBy(() -> server.store().delete(new byte[] {'k'}))
+          .hasMessageContaining("UNCONFIRMED");
+
+      assertThat(client.call("SET", "k", "a", "NONSENSE")).startsWith("-ERR syntax");
+      assertThat(client.call("EVAL", "return redis.call('EXISTS', 'k')", "0")).isEqualTo(":0\r\n");
+    }
+  }
+
+  /** The offset stays 0 until the first replica connects, whatever has been written. */
+  @Test
+  void writesBeforeTheFirstReplica_areConfirmedOnlyByItsAcknowledgement() throws IOException {
+    start("min-replicas-sync", "1", "repl-ping-replica-period", "1000");
+    try (RawSocket client = new RawSocket(server.port());
+        RawSocket other = new RawSocket(server.port())) {
+      client.send("SET", "a", "1");
+      await().atMost(AWAIT_TIMEOUT).until(() -> other.call("EXISTS", "a").equals(":1\r\n"));
+      try (FakeReplica replica = FakeReplica.connected(server.port())) {
+        await().atMost(AWAIT_TIMEOUT).until(() -> field(other, "slave0").contains("online"));
+        assertThat(other.call("WAIT", "0", "0")).isEqualTo(":0\r\n");
+        assertThat(client.reply(0)).isNull();
+
+        replica.acknowledge("0");
+        assertThat(client.reply(WAIT_MILLIS)).isEqualTo("+OK\r\n");
+        assertThat(other.call("WAIT", "0", "0")).isEqualTo(":1\r\n");
+        assertThat(other.call("WAITAOF", "0", "0", "0")).isEqualTo("*2\r\n:0\r\n:0\r\n");
+      }
+    }
+  }
+
   /**
    * Far more replies await the replica than a connection may buffer, so the server pauses that
    * connection's commands.
