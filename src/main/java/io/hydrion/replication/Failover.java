@@ -125,7 +125,7 @@ public final class Failover {
 
   /** Waits for a replica that has all changes; null when there is none in time. */
   private @Nullable Replica await(@Nullable Replica target, long timeoutMillis, boolean isForced) {
-    long until = timeoutMillis == 0 ? Long.MAX_VALUE : clock.millis() + timeoutMillis;
+    long began = clock.millis();
     replication.context().keyspace().awaitAdmittedCommands();
     pause.awaitModuleWrites();
     replicas.askAll();
@@ -140,7 +140,7 @@ public final class Failover {
       if (ready.isPresent()) {
         return ready.get();
       }
-      if (clock.millis() >= until) {
+      if (timeoutMillis > 0 && clock.millis() - began >= timeoutMillis) {
         if (isForced && target != null) {
           LOG.info(
               "FAILOVER to {}:{} time out exceeded, failing over.",

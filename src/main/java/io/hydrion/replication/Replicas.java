@@ -394,7 +394,11 @@ public final class Replicas {
     public boolean accepts(RdbFileWriter.Replication earlier, boolean isWhole) {
       boolean isOld =
           isWhole && history.offset() - earlier.offset() > settings.get(REPL_BACKLOG_SIZE);
-      return !isOld && !replica.wantsFileOnly() && open(replica, earlier.id(), earlier.offset());
+      // A backup of a newly promoted server still has the replication ID of the former primary.
+      return !isOld
+          && !replica.wantsFileOnly()
+          && earlier.id().equals(history.ids().id())
+          && open(replica, earlier.id(), earlier.offset());
     }
 
     @Override

@@ -7,6 +7,8 @@ import static io.hydrion.replication.ReplicationTest.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
+import io.hydrion.execution.ServerContext;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.RawSocket;
 import java.io.IOException;
@@ -77,6 +79,42 @@ class RoleChangeTest {
     soon().until(() -> info(replica, "role").equals("master"));
     awaitLink(primary);
     assertThat(primary.call("EXISTS", "a")).isEqualTo(":0\r\n");
+  }
+
+  @Test
+  void failoverWithTheLongestTimeout_waitsForTheReplica() throws IOException {
+    fallBehind();
+    assertThat(primary.call("FAILOVER", "TIMEOUT", "" + Long.MAX_VALUE)).isEqualTo(OK);
+    assertThat(replica.call("CLIENT", "UNPAUSE")).isEqualTo(OK);
+    soon().until(() -> info(primary, "master_failover_state").equals("no-failover"));
+    assertThat(replica.call("INCR", "a")).isEqualTo(":2\r\n");
+  }
+
+  @Test
+  void fullSyncDuringABackupOfAPromotedReplica_hasTheNewReplicationId() throws IOException {
+    assertThat(primary.call("SET", "a", "1")).isEqualTo(OK);
+    assertThat(primary.call("WAIT", "1", "0")).isEqualTo(":1\r\n");
+    assertThat(replica.call("REPLICAOF", "NO", "ONE")).isEqualTo(OK);
+    assertThat(replica.call("CONFIG", "SET", "rdb-key-save-delay", "300000")).isEqualTo(OK);
+    try (FakeReplica backup = new FakeReplica(second.port());
+        FakeReplica next = new FakeReplica(second.port())) {
+      backup.sendInline("REPLCONF rdb-only 1\r\nPSYNC ? -1\r\n");
+      assertThat(backup.line()).isEqualTo("+OK");
+      assertThat(backup.line()).startsWith("+FULLRESYNC");
+      next.send("PSYNC", "?", "-1");
+      assertThat(next.line()).contains(info(replica, "master_replid"));
+    }
+  }
+
+  @Test
+  void shutdown_passesOnAModulesWriteInProgress() throws IOException {
+    ServerContext context = TestServers.engine(first).context();
+    context
+        .pause()
+        .setAwaitModuleWrites(
+            () -> context.journal().notifyChange(RawSocket.encode("SET", "late", "1")));
+    primary.send("SHUTDOWN", "NOSAVE");
+    soon().until(() -> replica.call("EXISTS", "late").equals(":1\r\n"));
   }
 
   @Test

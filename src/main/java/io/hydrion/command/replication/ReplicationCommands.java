@@ -487,6 +487,7 @@ public final class ReplicationCommands {
 
   /** Handles PSYNC FAILOVER: promotes this replica, and makes its former primary a replica. */
   private void takeOver(Request request, RespWriter out) {
+    refuseFailoverInCluster(request);
     if (replication.link() == null) {
       out.error("ERR PSYNC FAILOVER can't be sent to a master.");
     } else if (!request.text(1).equals(replication.history().ids().id())) {
@@ -496,11 +497,15 @@ public final class ReplicationCommands {
     }
   }
 
-  private void failOver(Request request, RespWriter out) {
+  private static void refuseFailoverInCluster(Request request) {
     if (request.settings().get(CLUSTER_ENABLED)) {
       throw new CommandError(
           "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.");
     }
+  }
+
+  private void failOver(Request request, RespWriter out) {
+    refuseFailoverInCluster(request);
     Failover failover = replication.failover();
     FailoverOptions options = new FailoverOptions();
     String error = options.parse(request);

@@ -23,8 +23,6 @@ import java.util.concurrent.Callable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Replicas have the events of their primary, in the same order and at the same positions. */
 class EventReplicationTest {
@@ -180,9 +178,8 @@ class EventReplicationTest {
     assertThat(events(replica)).isEqualTo(events(primary));
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"CLIENT PAUSE 1000000 WRITE", "SHUTDOWN NOSAVE"})
-  void commandThatStopsWrites_waitsForTheAppendInProgress(String command) throws Exception {
+  @Test
+  void pause_waitsForTheAppendInProgress() throws Exception {
     Hydrion primary = start("primary");
     Hydrion replica = start("replica");
     follow(replica, primary);
@@ -192,7 +189,7 @@ class EventReplicationTest {
       sendDuringAppend(
           primary,
           client,
-          command,
+          "CLIENT PAUSE 1000000 WRITE",
           () -> {
             assertThat(client.reply(0)).isNull();
             return false;
