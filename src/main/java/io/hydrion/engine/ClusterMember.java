@@ -248,8 +248,20 @@ final class ClusterMember implements AutoCloseable {
         cluster == null
             ? InSyncReplicas.Report.NONE
             : cluster.inSync().report(cluster.leaseEpoch());
+    boolean hasAppendLog =
+        !isLoading
+            && !isReplacingData
+            && (hasKeys || engine.hasLoadedData())
+            && engine.context.settings().get(APPENDONLY)
+            && !engine.persistence.durability().isIncomplete();
+    long offset = history.isKept() ? history.offset() : 0;
+    // Even an intact log lacks the stores that are not persisted. Rank this node just below a
+    // replica at the same offset that still has their keys, so that the replica takes over.
+    if (offset > 0 && hasAppendLog && !mayHaveLostWrites && history.isPartlyRestored()) {
+      offset--;
+    }
     return new Progress(
-        isLoading ? Heartbeat.LOADING : history.isKept() ? history.offset() : 0,
+        isLoading ? Heartbeat.LOADING : offset,
         hasKeys,
         replicas.inSync(),
         replicas.unawaited(),
@@ -257,11 +269,7 @@ final class ClusterMember implements AutoCloseable {
         acceptsLoss(engine),
         mayHaveLostWrites,
         engine.hasLoadedData(),
-        !isLoading
-            && !isReplacingData
-            && (hasKeys || engine.hasLoadedData())
-            && engine.context.settings().get(APPENDONLY)
-            && !engine.persistence.durability().isIncomplete());
+        hasAppendLog);
   }
 
   /** Whether an unclean failover is allowed, and a replica's data is recent enough for one. */

@@ -315,6 +315,12 @@ public final class ReplicationHistory {
     return id.equals(partialId);
   }
 
+  /** Returns whether the dataset is still as loaded from files that omit non-persistent stores. */
+  public boolean isPartlyRestored() {
+    String id = restoredId();
+    return id != null && isPartial(id);
+  }
+
   /** Deletes the on-disk part of the backlog, once no replica will be served any more. */
   void dropSpilledBacklog() {
     Backlog current = backlog;

@@ -7,6 +7,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
+import io.hydrion.engine.EngineParts;
 import io.hydrion.testing.Integration;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -126,6 +127,27 @@ class ClusterCrashTest extends TwoNodes {
     call(successor, "EVENT.APPEND {b}s kept");
     admit(back, successor);
     assertThat(TestServers.settings(back).resolve("quarantine")).isNotEmptyDirectory();
+  }
+
+  /** The cluster replaces a restarted primary if an in-sync replica reports a higher offset. */
+  @Test
+  void restartedNode_thatHasLostAStoresKeys_reportsLessDataThanItsReplica() throws IOException {
+    assertThat(call(first, "STORE.CREATE logins PERSIST no")).matches("\\d+");
+    try (Jedis client = direct(first)) {
+      call(client, "SELECT logins");
+      assertThat(call(client, "SET b 1")).isEqualTo("OK");
+    }
+    awaitOffsetOf(first, successor);
+    Hydrion back = crash(first);
+    assertThat(EngineParts.progress(TestServers.engine(back)).offset())
+        .isPositive()
+        .isLessThan(EngineParts.progress(TestServers.engine(successor)).offset());
+  }
+
+  @Test
+  void psyncFailover_doesNotPromoteANode() {
+    String id = TestServers.engine(successor).replication().history().ids().id();
+    assertThat(call(successor, "PSYNC " + id + " 1 FAILOVER")).contains("not allowed in cluster");
   }
 
   @Test
