@@ -18,15 +18,16 @@ import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelFactory;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.channel.ChannelPipeline;
+import io.netty.channel.ServerChannel;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.SocketChannel;
-import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.handler.codec.CorruptedFrameException;
 import io.netty.handler.codec.DecoderException;
@@ -175,10 +176,9 @@ public final class ClusterBus implements AutoCloseable {
 
   /** Accepts connections at the addresses of the directive {@code bind}. */
   public void listen(List<String> hosts, int port) throws IOException {
-    for (String host : hosts) {
-      ListenAddress address = ListenAddress.of(host);
+    for (ListenAddress address : ListenAddress.ofAll(hosts)) {
       try {
-        listen(new InetSocketAddress(address.host(), port == 0 ? port() : port));
+        listen(address, port == 0 ? port() : port);
       } catch (IOException e) {
         if (!address.isOptional() && !(address.isIpv6() && listener != null)) {
           throw e;
@@ -188,18 +188,18 @@ public final class ClusterBus implements AutoCloseable {
   }
 
   /** Accepts connections at one more address; port 0 stands for any free one. */
-  void listen(InetSocketAddress address) throws IOException {
+  private void listen(ListenAddress address, int port) throws IOException {
     var bound =
         new ServerBootstrap()
             .group(loops)
-            .channel(NioServerSocketChannel.class)
+            .channelFactory((ChannelFactory<ServerChannel>) () -> address.newChannel(false))
             .childOption(ChannelOption.TCP_NODELAY, true)
             .childHandler(initializer(true, this::accepted))
-            .bind(address)
+            .bind(address.host(), port)
             .awaitUninterruptibly();
     if (!bound.isSuccess()) {
       throw new IOException(
-          "Cannot open the cluster's port " + address.getPort() + ": " + bound.cause().getMessage(),
+          "Cannot open the cluster's port " + port + ": " + bound.cause().getMessage(),
           bound.cause());
     }
     listener = bound.channel();

@@ -1,16 +1,22 @@
 package io.hydrion.server.http;
 
+import static java.util.Objects.requireNonNull;
+
 import io.hydrion.server.AcceptBackpressure;
+import io.hydrion.util.io.ListenAddress;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelFactory;
 import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandler.Sharable;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ServerChannel;
 import io.vertx.core.impl.transports.EpollTransport;
 import io.vertx.core.impl.transports.NioTransport;
 import io.vertx.core.net.NetServerOptions;
 import io.vertx.core.transport.Transport;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -20,6 +26,12 @@ import org.jspecify.annotations.Nullable;
  */
 final class AcceptTransport implements Transport {
   private final io.vertx.core.spi.transport.Transport implementation;
+
+  /**
+   * The address of the listener that Vert.x has just configured. It asks for the channel next, but
+   * does not name the address then. Listeners are bound one after another.
+   */
+  private final AtomicReference<@Nullable ListenAddress> binding = new AtomicReference<>();
 
   /**
    * @param first creates the first handler of each connection
@@ -34,7 +46,12 @@ final class AcceptTransport implements Transport {
               public void configure(
                   NetServerOptions options, boolean isDomainSocket, ServerBootstrap bootstrap) {
                 super.configure(options, isDomainSocket, bootstrap);
-                bootstrap.handler(acceptor);
+                prepare(options, bootstrap, acceptor);
+              }
+
+              @Override
+              public ChannelFactory<ServerChannel> serverChannelFactory(boolean isDomainSocket) {
+                return takeChannelFactory(true);
               }
             }
             : new NioTransport() {
@@ -42,9 +59,24 @@ final class AcceptTransport implements Transport {
               public void configure(
                   NetServerOptions options, boolean isDomainSocket, ServerBootstrap bootstrap) {
                 super.configure(options, isDomainSocket, bootstrap);
-                bootstrap.handler(acceptor);
+                prepare(options, bootstrap, acceptor);
+              }
+
+              @Override
+              public ChannelFactory<ServerChannel> serverChannelFactory(boolean isDomainSocket) {
+                return takeChannelFactory(false);
               }
             };
+  }
+
+  private void prepare(NetServerOptions options, ServerBootstrap bootstrap, Acceptor acceptor) {
+    bootstrap.handler(acceptor);
+    binding.set(ListenAddress.of(options.getHost()));
+  }
+
+  private ChannelFactory<ServerChannel> takeChannelFactory(boolean usesEpoll) {
+    ListenAddress address = requireNonNull(binding.getAndSet(null));
+    return () -> address.newChannel(usesEpoll);
   }
 
   /** Sees each accepted connection before it is registered with an event loop. */

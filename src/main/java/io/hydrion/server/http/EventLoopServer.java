@@ -75,6 +75,7 @@ final class EventLoopServer extends VerticleBase {
   private Future<Void> listen(Router router, ListenAddress address) {
     HttpServerOptions options =
         new HttpServerOptions(DECODING)
+            .setHost(address.text()) // tells AcceptTransport which kind of socket to create
             .setHandle100ContinueAutomatically(true)
             .setInitialSettings(new Http2Settings().setMaxConcurrentStreams(STREAMS_MAX))
             .setHttp2ConnectionWindowSize(WINDOW)

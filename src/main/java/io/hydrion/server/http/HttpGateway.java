@@ -96,7 +96,7 @@ public final class HttpGateway implements AutoCloseable {
   }
 
   private synchronized Future<String> listen(int wanted) {
-    List<ListenAddress> addresses = bound.stream().map(ListenAddress::of).toList();
+    List<ListenAddress> addresses = ListenAddress.ofAll(bound);
     return vertx.deployVerticle(
         () -> new EventLoopServer(this, addresses, wanted),
         new DeploymentOptions().setInstances(backend.settings().ioThreads()));

@@ -42,6 +42,7 @@ import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.PooledByteBufAllocator;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelFactory;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
@@ -52,6 +53,7 @@ import io.netty.channel.DefaultChannelId;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.IoHandlerFactory;
+import io.netty.channel.ReflectiveChannelFactory;
 import io.netty.channel.ServerChannel;
 import io.netty.channel.epoll.Epoll;
 import io.netty.util.concurrent.DefaultThreadFactory;
@@ -298,8 +300,8 @@ public final class RespServer implements AutoCloseable {
   private int listenOnAll(int wanted, Consumer<Channel> accept) throws IOException {
     int first = listeners.size();
     int actual = 0;
-    for (String host : settings.get(BIND)) {
-      listen(ListenAddress.of(host), actual != 0 ? actual : wanted, accept, actual != 0);
+    for (ListenAddress address : ListenAddress.ofAll(settings.get(BIND))) {
+      listen(address, actual != 0 ? actual : wanted, accept, actual != 0);
       if (listeners.size() > first) {
         actual = ((InetSocketAddress) listeners.get(first).localAddress()).getPort();
       }
@@ -355,7 +357,11 @@ public final class RespServer implements AutoCloseable {
     try {
       InetAddress ip =
           NameResolver.await(NameResolver.SYSTEM.resolveOrLastKnown(address.host()), LOOKUP_MILLIS);
-      listeners.add(bind(transport.serverChannel(), new InetSocketAddress(ip, wantedPort), accept));
+      listeners.add(
+          bind(
+              () -> address.newChannel(transport == Transports.EPOLL),
+              new InetSocketAddress(ip, wantedPort),
+              accept));
     } catch (IOException e) {
       String message =
           "Could not create server TCP listening socket "
@@ -369,8 +375,7 @@ public final class RespServer implements AutoCloseable {
         return;
       }
       if (address.isOptional() && isOpenElsewhere && address.isIpv6()) {
-        // Ignore the failure to bind the IPv6 address: this server's IPv4 wildcard socket already
-        // accepts IPv6 connections on the port.
+        // The port may have been chosen because it is free for IPv4.
         return;
       }
       LOG.warn(message);
@@ -419,18 +424,18 @@ public final class RespServer implements AutoCloseable {
   private void bindUnix(Path path) throws IOException {
     unixListener =
         bind(
-            transport.domainServerChannel(),
+            new ReflectiveChannelFactory<>(transport.domainServerChannel()),
             transport.domainAddress(path),
             channel -> accept(channel, false));
   }
 
   private Channel bind(
-      Class<? extends ServerChannel> type, SocketAddress address, Consumer<Channel> accept)
+      ChannelFactory<ServerChannel> channels, SocketAddress address, Consumer<Channel> accept)
       throws IOException {
     ServerBootstrap bootstrap =
         new ServerBootstrap()
             .group(acceptor, loops)
-            .channel(type)
+            .channelFactory(channels)
             .option(ChannelOption.AUTO_READ, isAccepting)
             .handler(
                 new ChannelInboundHandlerAdapter() {

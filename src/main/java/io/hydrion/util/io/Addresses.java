@@ -131,24 +131,26 @@ public final class Addresses {
   public static String reachable(List<String> bound, List<InetAddress> peers) {
     List<String> hosts = bound.stream().map(text -> ListenAddress.of(text).host()).toList();
     List<InetAddress> listening = hosts.stream().flatMap(host -> resolve(host).stream()).toList();
-    boolean isAnywhere = listening.stream().anyMatch(InetAddress::isAnyLocalAddress);
+    boolean isAnyIpv4 = listening.contains(resolve("0.0.0.0").orElseThrow());
+    boolean isAnyIpv6 = listening.contains(resolve("::").orElseThrow());
     Stream<InetAddress> routes =
         Stream.concat(peers.stream(), resolve(BEYOND_DEFAULT_ROUTE).stream())
             .flatMap(peer -> sourceFor(peer).stream());
     return Stream.of(
             routes,
             listening.stream().filter(Addresses::isOwn),
-            isAnywhere ? interfaceAddresses() : Stream.<InetAddress>empty())
+            isAnyIpv4 || isAnyIpv6 ? interfaceAddresses() : Stream.<InetAddress>empty())
         .flatMap(each -> each)
         .filter(address -> !address.isLoopbackAddress() && !address.isAnyLocalAddress())
         .filter(
             address ->
                 listening.contains(address)
-                    || (isAnywhere
-                        && (address instanceof Inet4Address || !address.isLinkLocalAddress())))
+                    || (address instanceof Inet4Address
+                        ? isAnyIpv4
+                        : isAnyIpv6 && !address.isLinkLocalAddress()))
         .map(Addresses::host)
         .findFirst()
-        .orElse(isAnywhere || hosts.isEmpty() ? "127.0.0.1" : hosts.getFirst());
+        .orElse(isAnyIpv4 || hosts.isEmpty() ? "127.0.0.1" : isAnyIpv6 ? "::1" : hosts.getFirst());
   }
 
   private static Optional<InetAddress> resolve(String host) {

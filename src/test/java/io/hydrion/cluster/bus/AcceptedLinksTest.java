@@ -9,7 +9,6 @@ import io.hydrion.util.Bytes;
 import io.netty.channel.embedded.EmbeddedChannel;
 import java.io.IOException;
 import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketException;
 import java.nio.ByteBuffer;
@@ -40,7 +39,7 @@ class AcceptedLinksTest {
   void incompleteMessagesAndUnreadAnswers_closeTheirLinks() throws Exception {
     List<Socket> sockets = new ArrayList<>();
     try (ClusterBus bus = new ClusterBus("node", isLocal -> "", null, new ManualClock())) {
-      bus.listen(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+      bus.listen(List.of("127.0.0.1"), 0);
       bus.serve(Kind.HELLO, question -> CompletableFuture.completedFuture(new byte[MB]));
       Socket deaf = join(bus, sockets);
       for (int i = 1; i <= 100; i++) {

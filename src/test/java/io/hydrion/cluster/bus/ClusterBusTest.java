@@ -21,7 +21,6 @@ import io.netty.util.internal.ThreadExecutorMap;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.ByteBuffer;
@@ -54,7 +53,7 @@ class ClusterBusTest {
   private ClusterBus bus(String secret, Tls tls) throws IOException {
     ClusterBus bus = new ClusterBus("node" + open.size(), isLocal -> secret, tls, clock);
     open.add(bus);
-    bus.listen(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+    bus.listen(List.of("127.0.0.1"), 0);
     bus.serve(
         Kind.HELLO,
         question -> {
@@ -109,7 +108,7 @@ class ClusterBusTest {
 
     b.close();
 
-    a.listen(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
+    a.listen(List.of("127.0.0.1"), port);
     assertThatThrownBy(answer::get).hasCauseInstanceOf(IOException.class);
   }
 

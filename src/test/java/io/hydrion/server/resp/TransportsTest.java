@@ -6,22 +6,28 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.testing.WireClient;
 import io.hydrion.util.Bytes;
 import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.channel.unix.Socket;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
+import java.util.List;
 import jdk.net.ExtendedSocketOptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class TransportsTest {
@@ -47,6 +53,54 @@ class TransportsTest {
           seconds = next;
         }
       }
+    }
+  }
+
+  @ParameterizedTest
+  @Integration
+  @EnabledOnOs(OS.LINUX)
+  @CsvSource({
+    "auto, 0.0.0.0, true, false",
+    "nio, *, true, false",
+    "auto, ::, false, true",
+    "nio, ::*, false, true",
+    "auto, 0.0.0.0 ::, true, true",
+    "nio, -::* *, true, true",
+    "auto, * ::1, true, true",
+    "nio, * ::1, true, true"
+  })
+  void wildcardAddress_standsForItsOwnFamily_onEveryPort(
+      String transport, String bind, boolean hasIpv4, boolean hasIpv6, @TempDir Path directory)
+      throws IOException {
+    assumeTrue(NetworkInterface.getByInetAddress(InetAddress.getByName("::1")) != null);
+    Config config =
+        Config.builder()
+            .port(TestPorts.free())
+            .dir(directory)
+            .set("transport", transport)
+            .set("bind", bind.split(" "))
+            .set("http-bind", bind.split(" "))
+            .set("http-port", "" + TestPorts.free())
+            .set("cluster-enabled", "yes")
+            .set("cluster-port", "" + TestPorts.free())
+            .build();
+    try (Hydrion server = Hydrion.start(config)) {
+      for (int port : List.of(server.port(), server.httpPort(), server.clusterPort())) {
+        assertThat(List.of(answers("127.0.0.1", port), answers("::1", port)))
+            .as("port %d", port)
+            .containsExactly(hasIpv4, hasIpv6);
+      }
+    }
+  }
+
+  /** Whether the port sends anything: the bus speaks first, and the others answer a request. */
+  private static boolean answers(String host, int port) {
+    try (java.net.Socket socket = new java.net.Socket(host, port)) {
+      socket.setSoTimeout(30_000);
+      socket.getOutputStream().write(Bytes.of("GET /health HTTP/1.0\r\n\r\n"));
+      return socket.getInputStream().read() >= 0;
+    } catch (IOException e) {
+      return false;
     }
   }
 

@@ -7,7 +7,9 @@ import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.StoreServers;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -34,6 +36,14 @@ class AddressesTest extends StoreServers {
   @ValueSource(strings = {"", ":", "7", ":7", "[:7", "[::2]:7", "[::1:7", "[:%]:7", "localhost:7"})
   void otherTexts_areNotTheSame(String text) {
     assertThat(Addresses.isSame(text, "[::1]:7")).isFalse();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"*, 2001:db8::1, false", "::*, 192.0.2.1, true"})
+  void reachableAddress_isOfTheFamilyOfTheWildcard(String bind, String peer, boolean isIpv6)
+      throws UnknownHostException {
+    String host = Addresses.reachable(List.of(bind), List.of(InetAddress.getByName(peer)));
+    assertThat(host.contains(":")).as(host).isEqualTo(isIpv6);
   }
 
   /** This is an integration test because it needs IPv6 on the loopback interface. */
