@@ -23,6 +23,9 @@ import org.jspecify.annotations.Nullable;
 final class TlsTransport extends ChannelDuplexHandler {
   private static final int REASON_LENGTH_MAX = 200;
 
+  /** How many unsent records the TLS layer may add by itself, such as answers to key updates. */
+  private static final int OWN_RECORDS_MAX = 1024;
+
   private final SslHandler ssl;
   private final Tls tls;
 
@@ -32,6 +35,9 @@ final class TlsTransport extends ChannelDuplexHandler {
    * append log has its change.
    */
   private @Nullable PendingWriteQueue held;
+
+  /** The most unsent records that can stem from the handlers above. */
+  private int flushedRecords;
 
   private TlsTransport(SslHandler ssl, Tls tls) {
     this.ssl = ssl;
@@ -56,6 +62,27 @@ final class TlsTransport extends ChannelDuplexHandler {
       held.removeAndWrite();
     }
     ctx.flush();
+    flushedRecords = unsentRecords(ctx);
+  }
+
+  /**
+   * Closes a peer that makes the TLS layer answer, but does not read. The handlers above never
+   * learn of that output, so none of their limits would apply.
+   */
+  @Override
+  public void channelReadComplete(ChannelHandlerContext ctx) {
+    int unsent = unsentRecords(ctx);
+    flushedRecords = Math.min(flushedRecords, unsent);
+    if (unsent - flushedRecords > OWN_RECORDS_MAX) {
+      ctx.channel().close();
+    }
+    ctx.fireChannelReadComplete();
+  }
+
+  /** Counts records, because the pending bytes include writes on their way from other threads. */
+  private static int unsentRecords(ChannelHandlerContext ctx) {
+    ChannelOutboundBuffer unsent = ctx.channel().unsafe().outboundBuffer();
+    return unsent == null ? 0 : unsent.size();
   }
 
   /** Sends no close_notify to a peer that does not read: it would wait behind the other bytes. */

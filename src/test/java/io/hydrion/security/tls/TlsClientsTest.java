@@ -338,6 +338,26 @@ class TlsClientsTest {
   }
 
   @Test
+  void keyUpdates_whoseAnswersAreNotRead_closeTheConnection() throws Exception {
+    start("tls-protocols", "TLSv1.3");
+    admin.set("k", "x".repeat(1_000_000));
+    try (SSLSocket deaf = TestAuthority.socket(ours.client(ours, "alice"), port)) {
+      deaf.getOutputStream().write("GET k\r\n".repeat(20).getBytes(UTF_8)); // fills the socket
+      await()
+          .atMost(AWAIT_TIMEOUT)
+          .until(() -> admin.info("commandstats").contains("cmdstat_get:calls=20,"));
+      try {
+        for (int i = 0; i < 3000; i++) {
+          deaf.startHandshake(); // in TLS 1.3, this requests a key update
+        }
+      } catch (IOException e) {
+        // The server closed the connection while the client was still sending.
+      }
+      await().atMost(AWAIT_TIMEOUT).until(() -> admin.clientList().lines().count() == 1);
+    }
+  }
+
+  @Test
   void closeNotify_endsTheConnection() throws Exception {
     start();
     try (Socket plain = plainSocket(port)) {
