@@ -21,6 +21,7 @@ import java.util.regex.Pattern;
 /** A block of a PEM file (RFC 7468): its label, and the text between its two boundaries. */
 record Pem(String label, String text) {
   private static final int FILE_BYTES_MAX = 4 << 20;
+  private static final String BEGIN = "-----BEGIN";
   private static final Pattern BLOCK =
       Pattern.compile("-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END \\1-----", Pattern.DOTALL);
   private static final Set<String> CERTIFICATES =
@@ -36,7 +37,9 @@ record Pem(String label, String text) {
 
   /** Whether a file has a block that begins but does not end, as while it is being written. */
   static boolean isCutOff(Path file) throws IOException {
-    return BLOCK.matcher(content(file)).replaceAll("").contains("-----BEGIN");
+    String rest = BLOCK.matcher(content(file)).replaceAll("");
+    String lastLine = rest.substring(rest.lastIndexOf('\n') + 1);
+    return rest.contains(BEGIN) || (!lastLine.isEmpty() && BEGIN.startsWith(lastLine));
   }
 
   static String content(Path file) throws IOException {

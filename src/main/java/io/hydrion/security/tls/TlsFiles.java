@@ -37,7 +37,8 @@ final class TlsFiles {
       try (DirectoryStream<Path> files =
           Files.newDirectoryStream(
               settings.resolveExternal(settings.get(TLS_CA_CERT_DIR)),
-              file -> String.valueOf(file.getFileName()).matches(HASHED_NAME))) {
+              file ->
+                  String.valueOf(file.getFileName()).matches(HASHED_NAME) && Files.exists(file))) {
         files.forEach(all::add);
       }
     }

@@ -233,6 +233,9 @@ class TlsClientsTest {
     ours.openssl("rehash " + directory);
     admin.configSet("tls-ca-cert-dir", "" + directory);
     assertThat(isServed(ours.client(theirs, "alice"))).isTrue();
+    Files.delete(directory.resolve("ca.crt")); // its hashed name is now a dangling link
+    admin.configSet("tls-ca-cert-dir", "" + directory);
+    assertThat(isServed(ours.client(theirs, "alice"))).isFalse();
   }
 
   @ParameterizedTest

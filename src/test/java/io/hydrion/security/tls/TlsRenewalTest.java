@@ -15,8 +15,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that a server loads renewed certificates by itself. */
 @Integration
@@ -25,8 +26,9 @@ class TlsRenewalTest {
 
   @TempDir Path directory;
 
-  @Test
-  void renewedFiles_areLoadedOnceTheyAreComplete() throws Exception {
+  @ParameterizedTest
+  @ValueSource(ints = {7, 100})
+  void renewedFiles_areLoadedOnceTheyAreComplete(int cutAt) throws Exception {
     Map<String, String> old = new Certificates(directory).directives("old");
     Map<String, String> renewed = new Certificates(directory).directives("renewed");
     Path certificateFile = Path.of(old.get("tls-cert-file"));
@@ -38,7 +40,7 @@ class TlsRenewalTest {
         LogLines log = new LogLines(Tls.class.getName())) {
       Tls tls = EngineParts.tls(TestServers.engine(server));
 
-      Files.writeString(certificateFile, certificate + certificate.substring(0, 100));
+      Files.writeString(certificateFile, certificate + certificate.substring(0, cutAt));
       await().atMost(TIMEOUT).until(() -> log.lines().toString().contains("is incomplete"));
       Files.writeString(certificateFile, certificate);
       await().atMost(TIMEOUT).until(() -> log.lines().toString().contains("is not the key of"));
