@@ -87,6 +87,11 @@ public final class RespDecoder {
     authenticated = value;
   }
 
+  /** Whether the client has logged in, or did not need to for its latest input. */
+  public boolean isAuthenticated() {
+    return authenticated;
+  }
+
   /** The protocol error that ended decoding, without its ERR; null when there is none. */
   public @Nullable String error() {
     return error;

@@ -64,7 +64,7 @@ public final class OutputBufferLimiter {
     }
     OutputBufferLimits.Limit limit = limit();
     boolean beyond = reaches(bytes, limit.hardBytes());
-    beyond |= bytes > UNAUTHENTICATED_MAX && !session.isAuthenticated();
+    beyond |= bytes > UNAUTHENTICATED_MAX && !session.decoder().isAuthenticated();
     if (reaches(bytes, limit.softBytes())) {
       long now = clock.millis();
       if (softLimitSinceMillis == 0) {
