@@ -10,6 +10,7 @@ import io.hydrion.cluster.ReplicationGroup;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.dispatch.InputBatch;
+import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.protocol.RespWriter;
@@ -50,7 +51,8 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
   private static final Logger LOG = LoggerFactory.getLogger(Connection.class);
 
   /**
-   * The server stops reading from a suspended client once this many bytes of its input are waiting.
+   * The server may stop reading from a suspended client once this many bytes of its input are
+   * waiting.
    */
   private static final int SUSPENDED_MAX = 64 * 1024;
 
@@ -432,9 +434,19 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
 
   private void readOn() {
     if (!unfinished && !ended && !stalled && !isMoving && !input.isWaiting()) {
-      boolean waits = !session.isRunnable();
-      channel.config().setAutoRead(!waits || input.length() <= SUSPENDED_MAX);
+      channel.config().setAutoRead(!hasEnoughInput());
     }
+  }
+
+  /**
+   * Whether reading pauses until the client's wait ends. That never applies to a blocked client,
+   * which may wait forever: its disconnect would go unnoticed behind the unread input, and it would
+   * still take an element.
+   */
+  private boolean hasEnoughInput() {
+    return !session.isRunnable()
+        && input.length() > SUSPENDED_MAX
+        && !session.awaits(ClientWait.Reason.BLOCKED);
   }
 
   /**
@@ -512,14 +524,13 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
   }
 
   private void checkQueryBuffer() {
-    int waiting = input.length();
     if (input.receivedBytes() + session.memory().queuedBytes()
         > backend.settings().get(CLIENT_QUERY_BUFFER_LIMIT)) {
       LOG.warn("Closing client {} that reached max query buffer length", session.address());
       backend.context().sessions().countClosedForInput();
       session.cutOff();
       channel.close();
-    } else if (!session.isRunnable() && waiting > SUSPENDED_MAX) {
+    } else if (hasEnoughInput()) {
       channel.config().setAutoRead(false);
     }
   }
@@ -597,9 +608,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
     }
     runPending();
     output.flush();
-    if (session.isRunnable()) {
-      readOn();
-    }
+    readOn();
     closeIfEnded();
   }
 

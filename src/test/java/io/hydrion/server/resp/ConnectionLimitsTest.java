@@ -40,6 +40,7 @@ import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
 /** Tests the limits that make the server close or refuse a connection. */
@@ -223,6 +224,51 @@ class ConnectionLimitsTest {
       }
       assertThat(wire.isClosed()).isTrue();
     }
+  }
+
+  @Test
+  void outputBuffer_afterThePasswordIsRemoved_hasTheUsualLimit() throws Exception {
+    start("requirepass secret");
+    try (WireClient wire = connect()) {
+      assertThat(wire.ask("PING")).startsWith("-NOAUTH");
+      set("requirepass", "");
+      storeBig();
+      assertThat(big(wire.send("GET big\r\n"))).isEqualTo("$" + VALUE);
+    }
+  }
+
+  @ParameterizedTest
+  @Integration
+  @CsvSource({"auto, 70", "nio, 70", "auto, 12000", "nio, 12000"})
+  void blockedClient_thatLeavesBehindAPipeline_takesNoElement(String transport, int kilobytes)
+      throws Exception {
+    start("transport " + transport);
+    String pipeline = ("SET k " + "x".repeat(1000) + "\r\n").repeat(kilobytes);
+    try (WireClient wire = connect()) {
+      FutureTask<WireClient> sending =
+          new FutureTask<>(() -> wire.send("BLPOP jobs 0\r\n" + pipeline));
+      Thread.startVirtualThread(sending);
+      await().until(() -> sending.isDone() && info("blocked_clients") == 1);
+    }
+    await().until(() -> info("blocked_clients") == 0);
+    server.client().call("RPUSH", "jobs", "a");
+    assertThat(server.client().call("LLEN", "jobs")).isEqualTo(1L);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"auto", "nio"})
+  void pausedPipeline_thatEndsByBlocking_noticesThatItsClientLeaves(String transport)
+      throws Exception {
+    start("transport " + transport);
+    server.client().call("CLIENT", "PAUSE", "100000", "WRITE");
+    try (WireClient wire = connect()) {
+      wire.send(("SET k " + "x".repeat(992) + "\r\n").repeat(66) + "BLPOP jobs 0\r\n");
+      await().until(() -> info("total_net_input_bytes") > 64 * 1024);
+      server.client().call("CLIENT", "UNPAUSE");
+      assertThat(wire.bytes(66 * 5)).isEqualTo("+OK\r\n".repeat(66));
+      await().until(() -> info("blocked_clients") == 1);
+    }
+    await().until(() -> info("blocked_clients") == 0);
   }
 
   @Test
