@@ -67,7 +67,7 @@ public final class TierDirectory implements AutoCloseable {
    * The version of the disk tier's format. Increment it when the encoding of records or values, or
    * the key hash, changes.
    */
-  private static final int FORMAT = 2;
+  private static final int FORMAT = 3;
 
   /**
    * How many times the disk tier may open a new storage engine on top of one that no longer accepts

@@ -8,15 +8,18 @@ import io.hydrion.store.ColdRecord;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
+import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.stream.StreamValue;
 import io.hydrion.store.type.ValueDraft;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.function.BiConsumer;
 
 /**
  * Serializes large collections and objects for the disk tier: the length of a value in RDB (4
  * bytes), and that value. A stream's entries follow it, in the blocks that they have in memory: the
- * block boundaries determine what XTRIM ~ deletes. Thread-safe.
+ * block boundaries determine what XTRIM ~ deletes. An object is followed by its {@linkplain
+ * ObjectValue#identity identity} (8 bytes), if it has one. Thread-safe.
  */
 public final class RdbSerializer implements ColdRecord.Serializer {
   private final Keyspace keyspace;
@@ -50,6 +53,10 @@ public final class RdbSerializer implements ColdRecord.Serializer {
     } else {
       new RdbWriter(out).writeValue(partition, entry);
       end = out.size();
+      long identity = entry.isObject() ? partition.object(entry).identity() : 0;
+      if (identity != 0) {
+        out.bytes(ByteBuffer.allocate(Long.BYTES).putLong(identity).array(), 0, Long.BYTES);
+      }
     }
     Bytes.putInt(out.array(), 0, end - Integer.BYTES);
     return Copies.of(out.array(), 0, out.size());
@@ -61,8 +68,16 @@ public final class RdbSerializer implements ColdRecord.Serializer {
       ValueBuilder builder = new ValueBuilder(draft, draft.partition(), draft.entry());
       int at = Integer.BYTES + Bytes.getInt(bytes, 0);
       new RdbReader(bytes, Integer.BYTES, at, RdbWriter.VERSION_OF_ARRAYS, builder).readValue();
-      while (at < bytes.length) {
-        at = builder.streamBlock(bytes, at);
+      if (at < bytes.length && draft.entry().isObject()) {
+        ObjectValue value = draft.partition().object(draft.entry());
+        long identity = ByteBuffer.wrap(bytes).getLong(at);
+        draft
+            .partition()
+            .storeObject(draft.entry(), value.withIdentity(identity), Partition.NEVER, 0);
+      } else {
+        while (at < bytes.length) {
+          at = builder.streamBlock(bytes, at);
+        }
       }
       to.accept(draft.partition(), draft.entry());
     }

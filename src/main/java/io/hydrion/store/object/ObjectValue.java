@@ -63,6 +63,20 @@ public interface ObjectValue extends Value {
     return this;
   }
 
+  /**
+   * A number by which a suspended command recognizes this value when it resumes, or 0 if none does.
+   * It is not {@linkplain #save saved}, but the disk tier keeps it, since the value may move to
+   * disk and back while the command waits.
+   */
+  default long identity() {
+    return 0;
+  }
+
+  /** Returns a value that has just been loaded from the disk tier with its {@link #identity}. */
+  default ObjectValue withIdentity(long identity) {
+    return this;
+  }
+
   /** Whether Redis can hold such a value, but cannot COPY it. A copy is then logged as RESTORE. */
   default boolean isCopiedByRestore() {
     return false;

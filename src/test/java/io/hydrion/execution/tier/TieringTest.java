@@ -805,4 +805,29 @@ class TieringTest extends StoreServers {
     IntStream.range(0, KEYS).forEach(i -> check(client, "HGET key-" + i + " f", value(i)));
     script(client, "SET one more; DBSIZE => " + (KEYS + 1));
   }
+
+  /** Such a table leaves memory between the two steps of every change. */
+  @Test
+  @Integration
+  void tableThatIsLargerThanItsStoresMemory_canBeChanged() {
+    HydrionClient client = in(startWith(""), "s");
+    script(client, "TABLE.CREATE t SCHEMA 2 text TEXT n I64; TABLE.ALTER t ADD note TEXT NULL");
+    StringBuilder rows = new StringBuilder();
+    IntStream.range(0, 400).forEach(i -> rows.append(" %s %d x".formatted(value(i), i)));
+    script(client, "STORE.ALTER s MAXMEMORY 1kb; TABLE.INSERT t ROWS 400" + rows);
+    script(
+        client,
+        """
+        TABLE.QUERY 1 t INTO t => 400
+        TABLE.UPDATE t SET 1 n n+1000 WHERE n<10 => 10
+        TABLE.DELETE t WHERE n<20 => 10
+        TABLE.ALTER t RETYPE n F64 => OK
+        TABLE.DELETE t WHERE n<1000 => 380
+        """);
+    for (String sql :
+        List.of("INSERT INTO t SELECT * FROM t WHERE n = 1001", "INSERT INTO t (n) VALUES (1)")) {
+      assertThat(CommandTest.run(client, "TABLE.SQL", "1", "t", sql)).as(sql).isEqualTo(1L);
+    }
+    script(client, "TABLE.OPTIMIZE t; TABLE.QUERY 1 t INTO t => 12");
+  }
 }

@@ -19,18 +19,20 @@ import io.hydrion.store.object.ObjectValue;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.util.concurrent.ThreadLocalRandom;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A table as the value of a key. Immutable: each change stores a new version, which shares the
  * unchanged rows, so queries and snapshots need no copy.
  *
- * @param lineage an identity token shared by versions that differ only by inserted rows
+ * @param identity a random number shared by versions that differ only by inserted rows
  */
-public record TableValue(Table version, Object lineage) implements ObjectValue {
+public record TableValue(Table version, long identity) implements ObjectValue {
   public static final ObjectType TYPE = new ObjectType("table", "hyd-table", new Loader());
 
   TableValue(Table version) {
-    this(version, new Object());
+    this(version, ThreadLocalRandom.current().nextLong() | 1);
   }
 
   private static final class Loader implements ObjectType.Loader {
@@ -63,12 +65,31 @@ public record TableValue(Table version, Object lineage) implements ObjectValue {
   TableValue with(TableLog.Part part) {
     Table.Successor next = version.next();
     part.change().accept(next);
-    return new TableValue(next.finish(), part.onlyInserts() ? lineage : new Object());
+    Table changed = next.finish();
+    return part.onlyInserts() ? new TableValue(changed, identity) : new TableValue(changed);
   }
 
   /** Whether nothing but insertions has happened since an earlier version. */
   boolean hasOnlyGrownSince(TableValue earlier) {
-    return lineage == earlier.lineage;
+    return identity == earlier.identity;
+  }
+
+  /** Whether nothing has happened to the table between the two, except a move to disk and back. */
+  @Override
+  public boolean equals(@Nullable Object other) {
+    return other instanceof TableValue table
+        && hasOnlyGrownSince(table)
+        && version.nextRow() == table.version.nextRow();
+  }
+
+  @Override
+  public int hashCode() {
+    return Long.hashCode(identity);
+  }
+
+  @Override
+  public ObjectValue withIdentity(long kept) {
+    return new TableValue(version, kept);
   }
 
   @Override
