@@ -148,7 +148,8 @@ public final class Eviction {
 
   /**
    * Chooses the eviction policy whose keys take the most memory, or null if nothing can be evicted.
-   * A store within its own limit loses keys only for its own writes, and only as a last resort.
+   * A store within its own limit loses keys only for its own writes, and only as a last resort. A
+   * store with a disk loses none here, since it frees memory by moving values to disk.
    *
    * @param database the database being written, or -1 for none
    */
@@ -171,7 +172,7 @@ public final class Eviction {
       }
     }
     NamedStore own = database < 0 ? null : stores.of(database);
-    return chosen == null && own != null && !own.hasValuesToDemote() && evictableBytes(own) > 0
+    return chosen == null && own != null && !own.isTiered() && evictableBytes(own) > 0
         ? own.ownPolicy()
         : chosen;
   }

@@ -830,4 +830,30 @@ class TieringTest extends StoreServers {
     }
     script(client, "TABLE.OPTIMIZE t; TABLE.QUERY 1 t INTO t => 12");
   }
+
+  /** A refused write finds nothing to move to disk, just before a reader loads a value. */
+  @Test
+  @Integration
+  void fullServer_evictsNothingFromAStoreWithADisk() {
+    Hydrion server = startWith("");
+    HydrionClient client = fill(server, "");
+    script(client, "CONFIG SET maxmemory 1");
+    try (var threads = Executors.newFixedThreadPool(6)) {
+      IntStream.range(0, 6)
+          .mapToObj(
+              t ->
+                  CompletableFuture.runAsync(
+                      () -> {
+                        HydrionClient own = in(server, "s");
+                        for (int i = 0; i < KEYS; i++) {
+                          run(own, t % 2 == 0 ? "SET more v" : "GET key-" + i);
+                        }
+                      },
+                      threads))
+          .toList()
+          .forEach(CompletableFuture::join);
+    }
+    assertThat(number(server, "s", "evicted_keys")).isZero();
+    checkAll(client, 0);
+  }
 }
