@@ -49,6 +49,7 @@ public final class ConditionalCommands {
                       + " | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]")
               .keys(KeySpec.keyNum(1, 2, "OW UPDATE"))
               .tips("request_policy:multi_shard", "response_policy:all_succeeded")
+              .ignoresValues()
               .complexity("O(N), N = keys")
               .summary(
                   "Sets several strings at once, optionally under a condition or with an expiry.")

@@ -32,6 +32,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -829,6 +830,41 @@ class TieringTest extends StoreServers {
       assertThat(CommandTest.run(client, "TABLE.SQL", "1", "t", sql)).as(sql).isEqualTo(1L);
     }
     script(client, "TABLE.OPTIMIZE t; TABLE.QUERY 1 t INTO t => 12");
+  }
+
+  /**
+   * Starts a store with several times more data on disk than one command may load.
+   *
+   * @param write a command with placeholders for the key's number and its value
+   */
+  private Hydrion startWithMoreThanOneCommandLoads(String write) {
+    Hydrion server = startWith("", "maxmemory 30mb", "tier-memory 4mb");
+    HydrionClient client = in(server, "s");
+    IntStream.range(0, 600).forEach(i -> script(client, write.formatted(i, value(i).repeat(10))));
+    return server;
+  }
+
+  private static String forAllKeys(String format) {
+    return String.join(" ", IntStream.range(0, 600).mapToObj(format::formatted).toList());
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"MSET %s", "MSETEX 600 %s XX EX 100", "MSETEX 600 %s KEEPTTL"})
+  @Integration
+  void writeThatReplacesMoreValuesThanFit_replacesAll(String write) {
+    HydrionClient client = in(startWithMoreThanOneCommandLoads("SET key-%s %s"), "s");
+    script(client, write.formatted(forAllKeys("key-%s new")));
+    check(client, "MGET " + forAllKeys("key-%s"), Collections.nCopies(600, "new"));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"FT.DROPINDEX i DD", "FT.DROP i", "FT._DROPINDEXIFX i DD"})
+  @Integration
+  void indexOfMoreDocumentsThanFit_isDroppedWithAll(String drop) {
+    HydrionClient client = in(startWithMoreThanOneCommandLoads("HSET key-%s f %s"), "s");
+    script(client, "STORE.ALTER s ENGINE memory MAXMEMORY 0; FT.CREATE i SCHEMA t TAG");
+    script(client, "STORE.ALTER s MAXMEMORY " + LIMIT + " ENGINE " + engine);
+    script(client, drop + "; DBSIZE => 0");
   }
 
   /** A refused write finds nothing to move to disk, just before a reader loads a value. */

@@ -116,6 +116,7 @@ public final class IndexCommands {
             syntax)
         .acl("search", "write")
         .trait(CommandTrait.USES_DATABASE)
+        .ignoresValues()
         .complexity("O(N), N = indexes");
   }
 
