@@ -258,11 +258,14 @@ public final class StoreRules {
 
   /**
    * Returns the maximum number of bytes that one command may load from disk. More would displace
-   * the data of other stores.
+   * the data of other stores. A database without a disk has no such limit: it has values on disk
+   * only after STORE.ALTER or SWAPDB, which have checked that all of them fit.
    */
   public static long loadMax(ServerContext context, int database) {
-    long limit = context.keyspace().stores().options(database).maxmemory();
-    return Math.max(limit, context.budget().smallShare());
+    StoreOptions options = context.keyspace().stores().options(database);
+    return options.engine() == StoreOptions.Engine.MEMORY
+        ? Long.MAX_VALUE
+        : Math.max(options.maxmemory(), context.budget().smallShare());
   }
 
   /**

@@ -867,6 +867,16 @@ class TieringTest extends StoreServers {
     script(client, drop + "; DBSIZE => 0");
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"STORE.ALTER s ENGINE memory MAXMEMORY 0", "SWAPDB 16 1; SELECT 1"})
+  @Integration
+  void databaseWithoutADisk_loadsAllValuesThatAreStillThere(String change) {
+    HydrionClient client = in(startWithMoreThanOneCommandLoads("SET key-%s %s"), "s");
+    script(client, change);
+    assertThat(run(client, "MGET " + forAllKeys("key-%s")))
+        .isEqualTo(IntStream.range(0, 600).mapToObj(i -> value(i).repeat(10)).toList());
+  }
+
   /** A refused write finds nothing to move to disk, just before a reader loads a value. */
   @Test
   @Integration
