@@ -317,7 +317,7 @@ public final class KeySignals implements ChangeOrigin {
       store.noteWrite();
     }
     if (store != null && request.command() != CommandDefinition.NONE) {
-      worker.storeRules().written(store, entry);
+      worker.storeRules().written(request, store, entry);
     }
   }
 

@@ -363,10 +363,11 @@ public final class StoreRules {
 
   /**
    * Records a written key, so that {@link #finish} applies its store's default TTL and compression.
+   * A read that changes a key, as PFCOUNT does, gives it no TTL.
    */
-  void written(NamedStore store, Entry key) {
+  void written(Request request, NamedStore store, Entry key) {
     if (store.ttlMillis() > 0 || store.options().compression() != StoreOptions.Compression.NONE) {
-      written.put(keyOf(store.database(), key), true);
+      written.put(keyOf(store.database(), key), !request.command().has(CommandFlags.READONLY));
     }
   }
 

@@ -365,6 +365,17 @@ class StoreCommandsTest extends StoreServers {
         .hasMessageContaining("it has been saved as database 17");
   }
 
+  @ParameterizedTest
+  @ValueSource(
+      strings = {"PFCOUNT sketch", "HGET hash brief", "HGETALL hash", "HTTL hash FIELDS 1 brief"})
+  void ttl_doesNotGoToAKeyThatAReadChanges(String read) {
+    HydrionClient client = in(start("a", "store s ttl 100"), "s");
+    script(client, "DEBUG SET-ACTIVE-EXPIRE 0; PFADD sketch a; HSET hash brief 1 other 2");
+    script(client, "HEXPIRE hash 1 FIELDS 1 brief; PERSIST sketch; PERSIST hash");
+    clock.advanceMillis(2000);
+    script(client, read + "; TTL sketch => -1; TTL hash => -1");
+  }
+
   /** The log would lack the index, but have later commands on it, and so could not be replayed. */
   @Test
   void persist_cannotChangeWhileTheStoreHasADefinition() {
