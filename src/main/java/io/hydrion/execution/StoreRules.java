@@ -203,7 +203,7 @@ public final class StoreRules {
         || (request.hasFlag(CommandFlags.DENYOOM | CommandFlags.MAY_REPLICATE)
             && store != null
             && store.isTiered()
-            && (store.hasOutrunDisk() || (store.isOverDisk() && store.hasAbsentKeys())));
+            && (store.hasOutrunDisk() || (store.isOverDisk() && store.hasEvictableAbsentKeys())));
   }
 
   private void wantIfCold(Request request, int argument) {

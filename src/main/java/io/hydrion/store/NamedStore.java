@@ -397,8 +397,18 @@ public final class NamedStore implements EvictionPolicy.Store {
     return sumCold(ColdKeys::absent) > 0;
   }
 
+  /** Whether the store's policy may evict some of the keys that are only on disk. */
+  public boolean hasEvictableAbsentKeys() {
+    boolean volatileOnly = keyspace.stores().policy(database).scope() != EvictionPolicy.Scope.ALL;
+    return sumCold(
+            cold ->
+                (volatileOnly ? cold.absentExpiring() : cold.absent())
+                    - cold.absentBlessed.total(volatileOnly))
+        > 0;
+  }
+
   /** Whether the store can free memory by moving values to disk instead of evicting keys. */
-  public boolean hasValuesToDemote() {
+  private boolean hasValuesToDemote() {
     return isTiered() && sum(each -> each.inMemory(false)) > 0;
   }
 

@@ -254,9 +254,9 @@ public final class Eviction {
   private boolean evictFrom(Worker worker, NamedStore store, long addedBytes) {
     if (store.refusal() != null) {
       return !flags.expiresKeys() && !store.isTiered() && !flags.isImporting();
-    } else if (!store.isFull() || (store.isTiered() && store.hasAbsentKeys())) {
-      // Evict nothing here if the store is not full or has disk-only keys, which are evicted off
-      // the event loop.
+    } else if (!store.isFull() || (store.isTiered() && store.hasEvictableAbsentKeys())) {
+      // Evict nothing here if the store is not full or may evict disk-only keys, which happens
+      // off the event loop.
       return true;
     }
     BooleanSupplier isNeeded = () -> store.isFull() && flags.expiresKeys();

@@ -200,7 +200,7 @@ public final class Tiering implements AutoCloseable {
         owed = freed == 0 ? 0 : owed - freed;
       }
     }
-    if (store.isOverDisk() && store.hasAbsentKeys()) {
+    if (store.isOverDisk() && store.hasEvictableAbsentKeys()) {
       withWorker(worker -> evictFromDisk(worker, store));
     }
   }

@@ -877,6 +877,15 @@ class TieringTest extends StoreServers {
         .isEqualTo(IntStream.range(0, 600).mapToObj(i -> value(i).repeat(10)).toList());
   }
 
+  @Test
+  @Integration
+  void atMaxdisk_volatilePolicyRefusesWrites_onceOnlyOtherKeysAreLeft() {
+    Hydrion server = startWith(" policy volatile-lru");
+    HydrionClient client = fill(server, "");
+    script(client, "SET volatile v EX 1000; STORE.ALTER s MAXDISK 1mb");
+    script(client, "SET more v => -OOM…; DBSIZE => " + KEYS);
+  }
+
   /** A refused write finds nothing to move to disk, just before a reader loads a value. */
   @Test
   @Integration
