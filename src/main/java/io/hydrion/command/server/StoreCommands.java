@@ -195,10 +195,13 @@ public final class StoreCommands {
     boolean isOfCluster = request.isReplaying() && wanted.id() != StoreDefinition.NO_ID;
     NamedStore store =
         checked(() -> isOfCluster ? stores.put(wanted, false) : stores.create(wanted));
-    List<String> command = store.definition().command();
+    propagate(request, store.definition().command());
+    out.integer(store.database());
+  }
+
+  private static void propagate(Request request, List<String> command) {
     command.forEach(request.propagation().effect(command.size())::word);
     request.propagation().countChanges(1);
-    out.integer(store.database());
   }
 
   private void alter(Request request, RespWriter out) {
@@ -216,8 +219,10 @@ public final class StoreCommands {
     }
     NamedStore store = named(request);
     StoreOptions options = checked(() -> store.options().with(words(request, 2)));
-    checked(() -> request.keyspace().stores().alter(store, options, !request.isReplaying()));
-    request.propagation().countChanges(1);
+    NamedStore altered =
+        checked(() -> request.keyspace().stores().alter(store, options, !request.isReplaying()));
+    // Log all options: the log may be replayed on top of others, which the configuration declares.
+    propagate(request, altered.definition().alteration());
     out.ok();
   }
 

@@ -365,6 +365,18 @@ class StoreCommandsTest extends StoreServers {
         .hasMessageContaining("it has been saved as database 17");
   }
 
+  @Test
+  void log_isReplayed_whateverTheConfigurationDeclaresForTheDefaultStore() {
+    Hydrion server = start("a", "appendonly yes");
+    script(
+        server.client(),
+        "SET k v; STORE.ALTER default MAXMEMORY 100mb; STORE.ALTER default MAXMEMORY 0");
+    server.close();
+    server = start("a", "appendonly yes", "store default maxmemory 10mb engine disk");
+    check(server.client(), "GET k", "v");
+    assertThat(info(server, "default", "engine")).isEqualTo("disk");
+  }
+
   @ParameterizedTest
   @ValueSource(
       strings = {"PFCOUNT sketch", "HGET hash brief", "HGETALL hash", "HTTL hash FIELDS 1 brief"})
