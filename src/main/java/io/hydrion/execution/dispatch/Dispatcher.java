@@ -209,8 +209,8 @@ public final class Dispatcher {
       awaitLock(session, worker, busy);
     }
     Throttle.end(session);
-    if (asks && !session.isInTransaction() && !session.isPostponed()) {
-      session.setAsking(false); // ASKING lasts for one command or transaction
+    if (asks) {
+      session.endAsking();
     }
     session.replies().endReply();
     out.setMuted(false);

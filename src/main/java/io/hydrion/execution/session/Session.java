@@ -348,7 +348,11 @@ public final class Session implements LogTags.Source {
     if (isClosing) {
       return false;
     }
+    boolean hasReplied = awaitsReply();
     wait = null;
+    if (hasReplied && isAsking()) {
+      endAsking();
+    }
     activity.setActive(nowMillis);
     replies.resume();
     TrackingState state = tracking;
@@ -393,6 +397,13 @@ public final class Session implements LogTags.Source {
 
   public void setAsking(boolean value) {
     restrict(ASKING, value);
+  }
+
+  /** Ends ASKING, unless the command or transaction that it applies to is still under way. */
+  public void endAsking() {
+    if (!isSuspended() && !isInTransaction()) {
+      setAsking(false);
+    }
   }
 
   public void setExpectsDebugger(boolean value) {

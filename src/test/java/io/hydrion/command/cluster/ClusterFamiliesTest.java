@@ -258,6 +258,44 @@ class ClusterFamiliesTest {
         """);
   }
 
+  /** A script with a loop runs on another thread, and so does a transaction with such a script. */
+  @Test
+  void asking_lastsUntilItsCommandHasEnded() throws Exception {
+    compare(
+        """
+        1 CLUSTER SETSLOT 3300 IMPORTING ID0
+        0 CLUSTER SETSLOT 3300 MIGRATING ID1
+        1 ASKING
+        1 EVAL "while false do end return redis.call('incr', KEYS[1])" 1 b
+        1 GET b
+        1 ASKING
+        1 MULTI
+        1 EVAL "while false do end return redis.call('incr', KEYS[1])" 1 b
+        1 EXEC
+        1 GET b
+        1 ASKING
+        1 BLPOP {b}list 0.01
+        1 GET b
+        1 ASKING
+        1 DEL b
+        """);
+    for (Nodes nodes : List.of(theirs, ours)) {
+      try (RawSocket blocked = new RawSocket(nodes.ports.get(1))) {
+        blocked.call("ASKING");
+        blocked.send("BLPOP", "b", "0");
+        await().until(() -> nodes.call(1, "INFO clients").contains("blocked_clients:1"));
+        nodes.call(1, "ASKING");
+        nodes.call(1, "RPUSH b element");
+        assertThat(blocked.reply(20_000)).contains("element");
+      }
+    }
+    compare(
+        """
+        0 CLUSTER SETSLOT 3300 STABLE
+        1 CLUSTER SETSLOT 3300 STABLE
+        """);
+  }
+
   @Test
   void clusterCommand_answersAsRedis() throws Exception {
     compare(
