@@ -217,7 +217,7 @@ final class HandlerRunner {
   private void track(Request request) {
     if (!request.suspension().waits() || request.suspension().work() != null) {
       tracking.ran(request.client(), request.command(), request);
-    } else if (!request.suspension().isRetry()) {
+    } else if (request.suspension().waitForKeys() != null) {
       tracking.blocks(request.client(), request.command(), request);
     }
   }

@@ -227,8 +227,8 @@ public final class Tracker implements TrackingState {
   }
 
   /**
-   * Invalidates a key right after the current command's reply. Call this only on the client's own
-   * thread.
+   * Invalidates a key right after the current command's reply. Call this only on the thread that
+   * runs that command.
    */
   void invalidateAfterReply(byte[] key) {
     if (untracked.size() <= UNTRACKED_MAX) {

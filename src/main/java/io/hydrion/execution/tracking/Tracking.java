@@ -186,16 +186,21 @@ public final class Tracking implements KeyListener {
   }
 
   /**
-   * Records a command that is about to block, on the client's own thread. Invalidations cannot be
-   * held until it replies, so keys that another node may read for it are invalidated right after
-   * the reply.
+   * Records a command that is about to block, possibly after background work. Invalidations cannot
+   * be held until it replies, so keys that another node may read for it, or whose data is not
+   * tracked, are invalidated right after the reply.
    */
   public void blocks(Session client, CommandSpec command, Arguments arguments) {
     Tracker tracker = Tracker.of(client);
-    if (tracker != null
-        && tracker.options().scope() == Scope.CLUSTER
-        && tracker.cachesReads()
-        && command.has(CommandFlags.READONLY)) {
+    if (tracker == null) {
+      return;
+    }
+    tracker.queue.setHeld(false);
+    tracker.queue.wake();
+    if (tracker.cachesReads()
+        && command.has(CommandFlags.READONLY)
+        && (tracker.options().scope() == Scope.CLUSTER
+            || readsMoreThanItsKeys(command, arguments))) {
       forEachKey(command, arguments, tracker::invalidateAfterReply);
     }
   }

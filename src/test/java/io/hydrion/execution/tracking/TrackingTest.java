@@ -222,6 +222,26 @@ class TrackingTest {
     client.awaitInvalidation("to");
   }
 
+  @ParameterizedTest
+  @CsvSource({
+    "PING, BLPOP s 0",
+    "PING, XREAD BLOCK 0 STREAMS s $",
+    "PING, WAIT 1 0",
+    "PING, EVENT.READ s BLOCK 0",
+    "PING, EVENT.READALL BLOCK 0",
+    "EVENT.GROUP CREATE g, EVENT.READGROUP g c BLOCK 0"
+  })
+  void blockedClient_getsInvalidations_whateverItWaitsFor(String setup, String command)
+      throws IOException {
+    run(setup);
+    CachingClient client = client("");
+    client.call("GET k");
+    client.socket.send(command.split(" "));
+    awaitInfo(server, "blocked_clients:1");
+    run("SET k 1");
+    client.awaitInvalidation("k");
+  }
+
   @Test
   void invalidation_waitsForTheReplyOfAnotherThread() throws IOException {
     run("CONFIG SET tracking-table-max-keys 1");
