@@ -32,8 +32,8 @@ public final class Databases {
         worker.stats().dirty += partition.size();
         worker.stats().lazyFreed += lazily ? partition.size() : 0;
         keyspace.shard(i).drop(db.index());
-        allReady(worker, i, db.index());
       }
+      allReady(worker, i, db.index());
     }
     keyspace.catalog().flush(db.index());
     listeners.keysReplaced(Replacement.FLUSH, db.signals());

@@ -8,6 +8,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.Integration;
+import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.StoreServers;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -59,6 +60,21 @@ class StoreCommandsTest extends StoreServers {
     check(client, "STORE.CREATE pages", 17L);
     check(client, "SELECT pages", "OK");
     check(client, "DBSIZE", 0L);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"BLPOP k 0", "BZPOPMIN k 0", "XREAD BLOCK 0 STREAMS k $"})
+  void drop_ofAnEmptyStore_endsTheWaitsOfItsClients(String command) throws IOException {
+    Hydrion server = start("a");
+    HydrionClient admin = server.client();
+    check(admin, "STORE.CREATE jobs", 16L);
+    try (RawSocket blocked = new RawSocket(server.port())) {
+      blocked.call("SELECT", "jobs");
+      blocked.send(command.split(" "));
+      await().until(() -> run(admin, "INFO clients").toString().contains("blocked_clients:1"));
+      check(admin, "STORE.DROP jobs", "OK");
+      assertThat(blocked.reply(10_000)).contains("the selected store has been dropped");
+    }
   }
 
   @ParameterizedTest
