@@ -255,8 +255,12 @@ public final class LongCommands {
    */
   @Nullable Batch begin(Request request) {
     try {
-      return new Batch(
-          request.session(), request.hasFlag(CommandFlags.UNDECLARED_KEYS), request.queue());
+      QueuedCommand first = request.queue();
+      if (request.hasFlag(CommandFlags.PUBSUB)) {
+        // A transaction may subscribe, and no message must overtake the confirmation in its reply.
+        request.session().output().holdMessages();
+      }
+      return new Batch(request.session(), request.hasFlag(CommandFlags.UNDECLARED_KEYS), first);
     } catch (NoMemoryException e) {
       return null;
     }

@@ -109,6 +109,30 @@ class RunningScriptTest {
     }
   }
 
+  /** A client in RESP2 would take an earlier message for the reply to EXEC. */
+  @ParameterizedTest
+  @CsvSource({
+    "SUBSCRIBE news, PUBLISH news hello, '[message, news, hello]'",
+    "PSUBSCRIBE n*, PUBLISH news hello, '[pmessage, n*, news, hello]'",
+    "SUBSCRIBE __keyevent@0__:set, SET k v, '[message, __keyevent@0__:set, k]'"
+  })
+  void subscription_inATransactionWithAScript_getsItsMessagesAfterTheReply(
+      String subscribe, String publish, String message) throws Exception {
+    try (GatedServer server = new GatedServer(directory, "notify-keyspace-events", "E$")) {
+      Gate gate = server.closeScriptGate();
+      TestSocket client = server.send("MULTI", subscribe);
+      client.send(new String[] {"EVAL", WAIT, "0"}, new String[] {"EXEC"});
+      client.read(3);
+      gate.awaitReached();
+      server.run(publish);
+      server.awaitLoop();
+      gate.open();
+
+      assertThat(String.valueOf(client.read())).endsWith(", 1], null]");
+      assertThat(String.valueOf(client.read())).isEqualTo(message);
+    }
+  }
+
   @Test
   void seededRandomNumbers_doNotDependOnOtherScripts() throws Exception {
     try (GatedServer server = new GatedServer(directory)) {

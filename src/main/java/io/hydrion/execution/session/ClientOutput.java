@@ -96,6 +96,12 @@ public interface ClientOutput {
   }
 
   /**
+   * Keeps messages waiting until the suspended client has its {@link #reply}, or is resumed. Called
+   * on the client's thread.
+   */
+  default void holdMessages() {}
+
+  /**
    * Sends bytes unless they are no longer wanted by the time they can be sent: a message must not
    * follow the reply that ends its subscription.
    */

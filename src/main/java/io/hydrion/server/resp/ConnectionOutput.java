@@ -106,6 +106,9 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   /** Most clients never get a message, and this saves their requests a look at the queue. */
   private volatile boolean hasHadMessages;
 
+  /** Whether messages stay queued until a reply has been put ahead of them. */
+  private volatile boolean holdsMessages;
+
   private final AtomicBoolean scheduled = new AtomicBoolean();
 
   /**
@@ -228,6 +231,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   /** Discards all unsent output after the channel has closed. */
   void clear() {
     assert channel.eventLoop().inEventLoop();
+    holdsMessages = false;
     writeMessages();
     if (order != null) {
       order.clear();
@@ -752,7 +756,25 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   @Override
   public void reply(OwnedBytes bytes, ReplyBarrier barrier) {
-    send(new Message(bytes, () -> true, barrier, null));
+    Message reply = new Message(bytes, () -> true, barrier, null);
+    if (holdsMessages) {
+      messages.addFirst(reply);
+      releaseMessages();
+    } else {
+      send(reply);
+    }
+  }
+
+  @Override
+  public void holdMessages() {
+    assert channel.eventLoop().inEventLoop() && messages.offset() == 0;
+    hasHadMessages = true;
+    holdsMessages = true;
+  }
+
+  private void releaseMessages() {
+    holdsMessages = false;
+    scheduleMessages();
   }
 
   private void send(Message message) {
@@ -797,6 +819,10 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
    *     is writable
    */
   private void writeMessages(boolean mayWait) {
+    if (holdsMessages) {
+      checkOutput();
+      return;
+    }
     ByteBuf batch = null;
     long left = messages.bytes();
     // A write may run listeners that re-enter this method, so peek at the queue again after each
@@ -907,6 +933,9 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   public void resume() {
     execute(
         () -> {
+          if (holdsMessages) {
+            releaseMessages(); // there was no reply, as with CLIENT REPLY OFF
+          }
           if (session.resume(backend.context().clock().millis())) {
             connection.resume();
           } else if (session.isClosing()) {

@@ -4,8 +4,8 @@ import io.hydrion.execution.session.ReplyBarrier;
 import io.hydrion.memory.OwnedBytes;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
-import java.util.Queue;
-import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.Deque;
+import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -31,7 +31,7 @@ final class MessageQueue {
   record Message(
       OwnedBytes bytes, BooleanSupplier wanted, ReplyBarrier barrier, @Nullable Runnable sent) {}
 
-  private final Queue<Message> messages = new ConcurrentLinkedQueue<>();
+  private final Deque<Message> messages = new ConcurrentLinkedDeque<>();
   private final AtomicLong bytes = new AtomicLong();
   private int offset;
   private volatile boolean hasHadShared;
@@ -43,6 +43,12 @@ final class MessageQueue {
     if (message.bytes.owners() > 1) {
       hasHadShared = true;
     }
+  }
+
+  /** Adds a message ahead of all others. The event loop must not be taking messages meanwhile. */
+  void addFirst(Message message) {
+    bytes.addAndGet(message.bytes.length());
+    messages.addFirst(message);
   }
 
   @Nullable Message peek() {
