@@ -3,6 +3,7 @@ package io.hydrion.module.event.index;
 import io.hydrion.module.event.AppendResult;
 import io.hydrion.module.event.segment.Digest;
 import java.util.Arrays;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -91,21 +92,42 @@ final class IdTable {
     }
   }
 
-  /**
-   * All ids in order, each as its {@link Digest#idHash} with its position relative to {@code first}
-   * in the spare bits.
-   */
-  long[] sorted(long first) {
-    long[] sorted = new long[size];
-    int count = 0;
-    for (int at = 0; at < entries.length; at += WIDTH) {
-      long position = entries[at + 2] - 1;
-      if (position >= 0) {
-        assert position - first < 1L << Digest.SPARE_BITS;
-        sorted[count++] = Digest.idHash(entries[at]) | (position - first);
+  /** Returns all ids, ordered by their {@link Digest#idHash} and then by position. */
+  IndexPart.IdCursor sorted() {
+    assert size <= 1 << Digest.SPARE_BITS;
+    long[] positions = ids().mapToLong(at -> entries[at + 2] - 1).sorted().toArray();
+    // The spare bits hold the rank of a position. Its offset may not fit, because the positions
+    // of a scavenged store's copy have gaps of any length.
+    long[] sorted =
+        ids()
+            .mapToLong(
+                at ->
+                    Digest.idHash(entries[at])
+                        | Arrays.binarySearch(positions, entries[at + 2] - 1))
+            .sorted()
+            .toArray();
+    return new IndexPart.IdCursor() {
+      private int at = -1;
+
+      @Override
+      public boolean next() {
+        return ++at < sorted.length;
       }
-    }
-    Arrays.sort(sorted);
-    return sorted;
+
+      @Override
+      public long hash() {
+        return Digest.idHash(sorted[at]);
+      }
+
+      @Override
+      public long position() {
+        return positions[(int) (sorted[at] - hash())];
+      }
+    };
+  }
+
+  /** The indexes of the entries that hold an id. */
+  private IntStream ids() {
+    return IntStream.rangeClosed(0, mask).map(i -> WIDTH * i).filter(at -> entries[at + 2] > 0);
   }
 }

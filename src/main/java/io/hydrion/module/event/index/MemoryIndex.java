@@ -185,25 +185,7 @@ public final class MemoryIndex implements IndexPart {
 
   @Override
   public IdCursor ids() {
-    long[] sorted = ids.sorted(first);
-    return new IdCursor() {
-      private int at = -1;
-
-      @Override
-      public boolean next() {
-        return ++at < sorted.length;
-      }
-
-      @Override
-      public long hash() {
-        return sorted[at] & -1L << Digest.SPARE_BITS;
-      }
-
-      @Override
-      public long position() {
-        return first + (sorted[at] & ~(-1L << Digest.SPARE_BITS));
-      }
-    };
+    return ids.sorted();
   }
 
   @Override

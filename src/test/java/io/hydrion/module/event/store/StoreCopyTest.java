@@ -10,6 +10,8 @@ import io.hydrion.module.event.NewEvent;
 import io.hydrion.module.event.Selection;
 import io.hydrion.module.event.StoredSnapshot;
 import io.hydrion.module.event.SyncPolicy;
+import io.hydrion.module.event.segment.EventRecord;
+import io.hydrion.module.event.segment.EventRecord.Content;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
@@ -229,5 +231,24 @@ class StoreCopyTest {
     assertThat(copy.refusal(copy.store.delete("a", -1))).isEqualTo(Reason.READ_ONLY);
     isCopy[0] = false;
     assertThat(copy.append("a", "1").position()).isZero();
+  }
+
+  /** Scavenged records of consumer groups and snapshots leave such gaps. */
+  @Test
+  void ids_afterLongGapsInThePositions_areStillAcceptedOnlyOnce() throws IOException {
+    long[] positions = {0, 300_000, 300_001, 5_000_000};
+    byte[] records = new byte[1000];
+    int length = 0;
+    for (int i = 0; i < positions.length; i++) {
+      Content content =
+          new Content(Bytes.of("a"), Bytes.of("id" + i), Bytes.EMPTY, Bytes.EMPTY, Bytes.EMPTY);
+      AppendResult where = new AppendResult(positions[i], i, false);
+      length = EventRecord.put(records, length, EventRecord.Kind.EVENT, where, 1, content, false);
+    }
+    follow(copy, Bytes.copy(records, 0, length), true);
+
+    for (int i = 0; i < positions.length; i++) {
+      assertThat(copy.append("a", "id" + i)).isEqualTo(new AppendResult(positions[i], i, true));
+    }
   }
 }
