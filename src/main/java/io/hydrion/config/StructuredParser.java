@@ -7,6 +7,7 @@ import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.core.StreamReadFeature;
 import com.fasterxml.jackson.core.json.JsonReadFeature;
 import com.fasterxml.jackson.dataformat.yaml.YAMLFactory;
+import com.fasterxml.jackson.dataformat.yaml.YAMLParser;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.ConfigText;
@@ -128,7 +129,14 @@ public final class StructuredParser {
       emit(name, line, statementWords(name, directive));
     } else {
       List<String> words = new ArrayList<>();
-      addValue(words, directive != null && directive.multiArgument());
+      if (token != null
+          && token.isBoolean()
+          && directive != null
+          && directive.kind() instanceof Kind.Text) {
+        words.add(in.getText()); // a password such as True must not become yes
+      } else {
+        addValue(words, directive != null && directive.multiArgument());
+      }
       emit(name, line, words.isEmpty() ? List.of("") : words);
     }
   }
@@ -147,6 +155,10 @@ public final class StructuredParser {
   private void addValue(List<String> words, boolean split) throws IOException {
     if (++values > VALUES_MAX) {
       throw fault(null, "the configuration has too many values");
+    }
+    // The parser returns an alias as the name of its anchor, and ignores tags.
+    if (in instanceof YAMLParser yaml && (yaml.isCurrentAlias() || hasCustomTag(yaml))) {
+      throw fault(null, "YAML's aliases and custom tags are not supported; quote * and !");
     }
     JsonToken token = in.currentToken();
     switch (token) {
@@ -168,6 +180,11 @@ public final class StructuredParser {
       case VALUE_STRING, VALUE_NUMBER_INT, VALUE_NUMBER_FLOAT -> addText(words, split);
       case null, default -> throw fault(null, "a value is missing");
     }
+  }
+
+  private static boolean hasCustomTag(YAMLParser yaml) throws IOException {
+    String tag = yaml.getTypeId();
+    return tag != null && !tag.startsWith("tag:yaml.org,");
   }
 
   private void addText(List<String> words, boolean split) throws IOException {

@@ -307,6 +307,27 @@ class ConfigTest {
   }
 
   @Test
+  void yaml_aliasesAndCustomTags_areRefused() throws Exception {
+    for (String yaml :
+        List.of(
+            "masterauth: &password secret\nrequirepass: *password",
+            "masterauth: &rule '>secret'\nuser: {alice: [*rule]}",
+            "requirepass: !env PASSWORD")) {
+      assertThat(fault(builder("a.yaml", yaml))).hasMessageContaining("aliases and custom tags");
+    }
+    Config config = builder("a.yaml", "requirepass: &unused !!str 12").build();
+    assertThat(new Settings(config).get(REQUIREPASS)).isEqualTo("12");
+  }
+
+  @Test
+  void yaml_textThatLooksLikeABoolean_isTakenLiterally() throws Exception {
+    for (String word : List.of("True", "off", "NO")) {
+      Config config = builder("a.yaml", "requirepass: " + word).build();
+      assertThat(new Settings(config).get(REQUIREPASS)).isEqualTo(word);
+    }
+  }
+
+  @Test
   void yaml_errors_nameFileAndLine() throws Exception {
     assertThat(fault(builder("a.yml", "port: 1\ntimeout: x\n")).report("x"))
         .contains("at line 2 of " + directory.resolve("a.yml"), ">>> 'timeout x'");

@@ -30,6 +30,7 @@ final class ConfigurationPages {
       The file has the syntax of `redis.conf`, and that of Redis or Valkey works in its place.
       [conf/hydrion.conf](../../conf/hydrion.conf) is one to start from. A file named `.yaml`, `.yml` or `.json` has the
       directives as its keys, which may be grouped under `server`, `storage`, `persistence`, `cluster` and `logging`.
+      YAML's aliases and custom tags are refused.
 
       Bytes take a unit: `kb`, `mb` and `gb` count in 1024s, and `k`, `m` and `g` in 1000s.
 
