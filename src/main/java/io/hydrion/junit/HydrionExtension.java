@@ -40,6 +40,9 @@ public final class HydrionExtension
   private static final Set<Class<?>> PARAMETERS =
       Set.of(LocalDeployment.class, Hydrion.class, HydrionClient.class, Store.class);
 
+  /** The key of an enclosing class's servers, with the start-up of a nested class. */
+  private record Nested(DeploymentSpec spec) {}
+
   /** Creates the extension. Called by JUnit. */
   public HydrionExtension() {}
 
@@ -59,6 +62,13 @@ public final class HydrionExtension
         ApplicationServers.find(context.getRequiredTestClass().getClassLoader());
     if (shared != null) {
       shared.beforeClass(reset(context));
+    } else if (framework(context) == TestFramework.NONE && !owner(context).equals(context)) {
+      // What the @BeforeAll methods of a nested class write is for its own tests only.
+      ResettableServers outer = ownServers(context);
+      outer.markStarted();
+      if (reset(context) != HydrionTest.Reset.NONE) {
+        context.getStore(NAMESPACE).put(new Nested(outer.spec), outer.forChildContext());
+      }
     }
   }
 
@@ -155,13 +165,24 @@ public final class HydrionExtension
   @SuppressWarnings("deprecation") // getOrComputeIfAbsent's replacement requires JUnit 6
   private static ResettableServers ownServers(ExtensionContext context) {
     DeploymentSpec spec = spec(context);
-    ExtensionContext owner =
-        lineage(context).stream().filter(each -> spec(each).equals(spec)).findFirst().orElseThrow();
+    if (context.getStore(NAMESPACE).get(new Nested(spec)) instanceof ResettableServers nested) {
+      return nested;
+    }
     return requireNonNull(
-        owner
+        owner(context)
             .getStore(NAMESPACE)
             .getOrComputeIfAbsent(
                 spec, any -> new ResettableServers(spec, spec.start()), ResettableServers.class));
+  }
+
+  /** Returns the outermost class that asks for the same servers, and so will close them. */
+  private static ExtensionContext owner(ExtensionContext context) {
+    List<ExtensionContext> same =
+        lineage(context).stream().filter(each -> spec(each).equals(spec(context))).toList();
+    return same.stream()
+        .filter(each -> !DeploymentSpec.annotations(classes(each)).isEmpty())
+        .findFirst()
+        .orElse(same.getFirst());
   }
 
   private static DeploymentSpec spec(ExtensionContext context) {

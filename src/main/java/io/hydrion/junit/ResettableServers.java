@@ -44,7 +44,10 @@ final class ResettableServers {
     this.testLock = testLock;
   }
 
-  /** Returns the same servers for a Spring context whose start-up continues that of its parent. */
+  /**
+   * Returns the same servers for a Spring context or a nested class, whose start-up continues that
+   * of its parent.
+   */
   ResettableServers forChildContext() {
     beforeClass(Reset.STARTUP);
     markStarted();

@@ -51,4 +51,30 @@ class ResetOptionsTest {
           .isEqualTo((long) test.getCurrentRepetition());
     }
   }
+
+  @Nested
+  class WithFixtures {
+    @BeforeAll
+    static void load(HydrionClient client) {
+      client.call("INCRBY", "n", "100");
+    }
+
+    @RepeatedTest(2)
+    void eachTest_hasTheFixturesOfItsOwnAndItsEnclosingClass() {
+      assertThat(server.client().call("INCR", "n")).isEqualTo(111L);
+    }
+  }
+
+  @Nested
+  class WithOtherFixtures {
+    @BeforeAll
+    static void load(HydrionClient client) {
+      client.call("INCRBY", "n", "200");
+    }
+
+    @RepeatedTest(2)
+    void eachTest_lacksTheFixturesOfOtherNestedClasses() {
+      assertThat(server.client().call("INCR", "n")).isEqualTo(211L);
+    }
+  }
 }
