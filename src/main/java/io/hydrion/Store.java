@@ -75,7 +75,11 @@ public final class Store {
     put(key, value, 0);
   }
 
-  /** Sets a key with a time to live in milliseconds, at least 1. */
+  /**
+   * Sets a key with a time to live in milliseconds, at least 1.
+   *
+   * @throws CommandException when the time of expiry would overflow, as for {@link Long#MAX_VALUE}
+   */
   public void set(byte[] key, byte[] value, long ttlMillis) {
     if (ttlMillis < 1) {
       throw new IllegalArgumentException("ttlMillis: " + ttlMillis);

@@ -281,8 +281,11 @@ public final class DirectAccess {
     Caller caller = begin(key, CommandFlags.WRITE);
     try {
       Entry entry = caller.entry;
-      caller.db.write(entry);
       long expireAt = ttlMillis == 0 ? Partition.NEVER : caller.worker.nowMillis() + ttlMillis;
+      if (ttlMillis != 0 && expireAt <= 0) {
+        throw new CommandError(Errors.invalidExpire("set"));
+      }
+      caller.db.write(entry);
       caller.db.strings().set(entry, value, 0, value.length, expireAt);
       Effects effects = caller.worker.effects();
       effects.named().begin(0, ttlMillis == 0 ? 3 : 5).word("SET").bytes(key).bytes(value);
