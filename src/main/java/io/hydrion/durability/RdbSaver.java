@@ -9,7 +9,6 @@ import static io.hydrion.config.Directives.STOP_WRITES_ON_BGSAVE_ERROR;
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.SavePoint;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.state.Pause;
 import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.persistence.rdb.KeyspaceLoader;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
@@ -23,6 +22,7 @@ import io.hydrion.util.Scheduler;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
@@ -45,7 +45,6 @@ public final class RdbSaver implements AutoCloseable {
 
   private final ServerContext context;
   private final DatasetLoader loading;
-  private final Pause pause;
   private final Scheduler timers;
   private final String runId;
   private final Settings settings;
@@ -54,6 +53,9 @@ public final class RdbSaver implements AutoCloseable {
 
   /** Whether snapshots are made at save points and at shutdown. */
   private volatile boolean keepsData;
+
+  /** Save points that count as none: the default ones, in an embedded server. */
+  private volatile List<SavePoint> unwanted = List.of();
 
   /** Set during shutdown, once no further RDB save is needed. */
   private volatile boolean settled;
@@ -127,7 +129,6 @@ public final class RdbSaver implements AutoCloseable {
       ServerContext context, SnapshotService snapshots, DatasetLoader loading, String runId) {
     disk = context.disk();
     timers = context.timers();
-    pause = context.pause();
     this.context = context;
     this.snapshots = snapshots;
     this.loading = loading;
@@ -287,7 +288,8 @@ public final class RdbSaver implements AutoCloseable {
 
   /** Whether save points are configured and in force. */
   public boolean isSavingWanted() {
-    return keepsData && !settings.get(SAVE).isEmpty() && !wouldWasteDisk();
+    List<SavePoint> points = settings.get(SAVE);
+    return keepsData && !points.isEmpty() && !points.equals(unwanted) && !wouldWasteDisk();
   }
 
   /**
@@ -430,8 +432,11 @@ public final class RdbSaver implements AutoCloseable {
   /**
    * Enables saving at save points and at shutdown. Call this only after the RDB file has been
    * loaded, so that an unreadable file is never overwritten.
+   *
+   * @param atOnce false to save only after CONFIG SET has changed the save points
    */
-  public void enableSavePoints() {
+  public void enableSavePoints(boolean atOnce) {
+    unwanted = atOnce ? List.of() : settings.get(SAVE);
     keepsData = true;
   }
 
@@ -549,15 +554,15 @@ public final class RdbSaver implements AutoCloseable {
     return settled;
   }
 
-  /** Writes the final RDB snapshot if one is still needed, and stops any background snapshot. */
+  /**
+   * Writes the final RDB snapshot if one is still needed, and stops any background snapshot. The
+   * caller must have paused writes.
+   */
   @Override
   public void close() {
     boolean isDone = settled || !isSavingWanted() || loading.isRunning();
-    if (!isDone) {
-      pause.holdWrites(); // the embedding application may still be writing
-      if (!saveOnShutdown()) {
-        LOG.error("The server stops without having saved its keys");
-      }
+    if (!isDone && !saveOnShutdown()) {
+      LOG.error("The server stops without having saved its keys");
     }
     stopBackground();
   }

@@ -673,6 +673,7 @@ public final class Engine implements AutoCloseable {
     purge.close();
     modules.close();
     tiering.close();
+    pause.holdWrites(); // the embedding application may still be writing
     persistence.rdbSaver().close();
     checkpointTierAtEnd();
     persistence.durability().close();

@@ -104,7 +104,14 @@ public final class Server implements AutoCloseable {
     this.isProcess = isProcess;
     engine.shutdown.onPrepared(server::closeListeners);
     engine.shutdown.setCluster(engine::migrations);
-    engine.shutdown.onStop(stopRequested::countDown);
+    engine.shutdown.onStop(
+        () -> {
+          stopRequested.countDown();
+          if (!isProcess) {
+            // Writes stay paused, and the application may not close the server for a long time.
+            engine.context.pause().close();
+          }
+        });
   }
 
   /**
@@ -330,9 +337,7 @@ public final class Server implements AutoCloseable {
         engine.beginLoading();
         boolean saves = isProcess || settings.isExplicit(SAVE);
         engine.persistence.durability().start(saves);
-        if (saves) {
-          engine.persistence.rdbSaver().enableSavePoints();
-        }
+        engine.persistence.rdbSaver().enableSavePoints(saves);
       }
     } catch (IOException e) {
       requireStopRequest(new UncheckedIOException(e));
@@ -557,6 +562,18 @@ public final class Server implements AutoCloseable {
       return;
     }
     closed = true;
+    // An interrupted thread cannot write files, so the final snapshot would be lost.
+    boolean wasInterrupted = Thread.interrupted();
+    try {
+      closeParts();
+    } finally {
+      if (wasInterrupted) {
+        Thread.currentThread().interrupt();
+      }
+    }
+  }
+
+  private void closeParts() {
     stopRequested.countDown();
     WarmUp running = warmUp;
     if (running != null) {

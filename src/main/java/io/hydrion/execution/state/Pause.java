@@ -147,7 +147,9 @@ public final class Pause {
    * over. The task must not block.
    */
   public synchronized void postpone(Session session, long inRound, Runnable retry) {
-    if (inRound == round) {
+    if (closed) {
+      session.output().close(true);
+    } else if (inRound == round) {
       postponed.put(session, retry);
     } else {
       retry.run();
@@ -201,9 +203,15 @@ public final class Pause {
     }
   }
 
-  /** Ends all waits because the server has been closed. */
+  /**
+   * Ends all waits, also future ones, because the server has stopped. Clients whose commands are
+   * postponed are disconnected.
+   */
   public synchronized void close() {
     closed = true;
+    List<Session> all = List.copyOf(postponed.keySet());
+    postponed.clear();
+    all.forEach(session -> session.output().close(true));
     notifyAll();
   }
 
