@@ -25,6 +25,8 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -320,6 +322,84 @@ class EmbeddingTest {
       assertThat(Bytes.string((byte[]) plan)).contains("K=3");
     } finally {
       Locale.setDefault(before);
+    }
+  }
+
+  @Test
+  void store_refusesATimeToLiveThatOverflows_andKeepsTheKey() {
+    try (Hydrion server = Hydrion.start()) {
+      server.client().set("k", "old");
+      assertThatThrownBy(() -> server.store().set(Bytes.of("k"), Bytes.of("new"), Long.MAX_VALUE))
+          .isInstanceOf(CommandException.class)
+          .hasMessageStartingWith("ERR invalid expire time");
+      assertThat(server.client().get("k")).isEqualTo("old");
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"close", "requestStop", "SHUTDOWN"})
+  void stoppedServer_neitherAcceptsWritesNorLetsThemWait(String how) {
+    try (Hydrion server = Hydrion.start()) {
+      switch (how) {
+        case "close" -> server.close();
+        case "requestStop" -> server.requestStop(Set.of());
+        default -> catchThrowable(() -> server.client().call(how));
+      }
+      List<Runnable> writes =
+          List.of(
+              () -> server.store().set(Bytes.of("k"), Bytes.of("v")),
+              () -> server.store().delete(Bytes.of("k")),
+              () -> server.newClient().set("k", "v"));
+      for (Runnable write : writes) {
+        assertThat(CompletableFuture.runAsync(write, Thread::startVirtualThread))
+            .failsWithin(Duration.ofSeconds(20))
+            .withThrowableOfType(ExecutionException.class)
+            .withCauseInstanceOf(IllegalStateException.class);
+      }
+    }
+  }
+
+  @Test
+  void close_onAnInterruptedThread_savesTheKeys(@TempDir Path directory) {
+    Config config = Config.builder().port(0).dir(directory).set("save", "3600 1").build();
+    try (Hydrion server = Hydrion.start(config)) {
+      server.client().set("k", "v");
+      Thread.currentThread().interrupt();
+    }
+    assertThat(Thread.interrupted()).isTrue();
+    try (Hydrion server = Hydrion.start(config)) {
+      assertThat(server.client().get("k")).isEqualTo("v");
+    }
+  }
+
+  @Test
+  void serverWithDir_savesOnlyOnceSaveHasBeenSet(@TempDir Path directory) {
+    Config config = Config.builder().port(0).dir(directory).build();
+    try (Hydrion server = Hydrion.start(config)) {
+      server.client().set("k", "unsaved");
+    }
+    try (Hydrion server = Hydrion.start(config)) {
+      assertThat(server.client().get("k")).isNull();
+      server.client().call("CONFIG", "SET", "save", "60 1");
+      server.client().set("k", "saved");
+    }
+    try (Hydrion server = Hydrion.start(config)) {
+      assertThat(server.client().get("k")).isEqualTo("saved");
+    }
+  }
+
+  @Test
+  void dir_cannotBeChangedAwayFromEvents(@TempDir Path first, @TempDir Path second) {
+    Config config =
+        Config.builder().port(0).dir(first).set("enable-protected-configs", "yes").build();
+    for (boolean isFirstStart : List.of(true, false)) {
+      try (Hydrion server = Hydrion.start(config)) {
+        if (isFirstStart) {
+          server.client().call("EVENT.APPEND", "s", "data");
+        }
+        assertThatThrownBy(() -> server.client().call("CONFIG", "SET", "dir", second.toString()))
+            .hasMessageContaining("the events are in the current directory");
+      }
     }
   }
 }

@@ -98,6 +98,13 @@ public final class EventService implements AutoCloseable {
         new EventReplication(
             this, context.data().journal(), context.replication(), context.controls());
     checkDirectory();
+    boolean hadEvents = exists();
+    settings.onChange(
+        DIR,
+        now ->
+            hadEvents || store != null
+                ? "Changing directory: the events are in the current directory"
+                : null);
   }
 
   /** Finds the faults that have outlasted a restart, without opening the store. */
