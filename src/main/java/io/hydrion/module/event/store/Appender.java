@@ -68,6 +68,12 @@ final class Appender {
    */
   private static final int SPAN_MAX = 1 << 29;
 
+  /**
+   * A batch and a segment end after this many positions, so that they stay within {@link
+   * #SPAN_MAX}. Only the copy of a scavenged store, which skips positions, has so many.
+   */
+  private static final int SPAN = 1 << 26;
+
   /** How often a disk that has refused a write is tried again. */
   private static final long PROBE_NANOS = 1_000_000_000;
 
@@ -360,7 +366,7 @@ final class Appender {
     IOException obstacle = hasWork ? refusal() : null;
     noSpace = hasWork && obstacle == null ? reserve.fill(writer.size()) : null;
     int count = 0;
-    for (; hasWork && to < BATCH && count < REQUESTS_MAX; count++) {
+    for (; hasWork && to < BATCH && count < REQUESTS_MAX && next - end < SPAN; count++) {
       AppendRequest request = queue.poll();
       if (request == null) {
         break;
@@ -814,7 +820,11 @@ final class Appender {
       threads.maintain(this::flushIndex);
     }
     try {
-      writer.rotate(end);
+      if (end - writer.segment().first() >= SPAN) {
+        writer.rotateNow(end);
+      } else {
+        writer.rotate(end);
+      }
     } catch (IOException e) {
       // Ignore the exception: the segment writer remembers its failure, and the next append reports
       // it.

@@ -21,6 +21,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Tests that a replica event store has the same contents as its source, whatever happens to either.
@@ -234,21 +236,32 @@ class StoreCopyTest {
   }
 
   /** Scavenged records of consumer groups and snapshots leave such gaps. */
-  @Test
-  void ids_afterLongGapsInThePositions_areStillAcceptedOnlyOnce() throws IOException {
-    long[] positions = {0, 300_000, 300_001, 5_000_000};
-    byte[] records = new byte[1000];
+  @ParameterizedTest
+  @CsvSource({"300000, false", "300000, true", "25000000, false", "25000000, true"})
+  void copy_withLongGapsInThePositions_findsEachEventAndId(long gap, boolean isRestored)
+      throws IOException {
+    int count = 200;
+    byte[] records = new byte[count * 500];
     int length = 0;
-    for (int i = 0; i < positions.length; i++) {
+    for (int i = 0; i < count; i++) {
       Content content =
-          new Content(Bytes.of("a"), Bytes.of("id" + i), Bytes.EMPTY, Bytes.EMPTY, Bytes.EMPTY);
-      AppendResult where = new AppendResult(positions[i], i, false);
+          new Content(Bytes.of("a"), Bytes.of("id" + i), Bytes.EMPTY, Bytes.EMPTY, new byte[300]);
+      AppendResult where = new AppendResult(i * gap, i, false);
       length = EventRecord.put(records, length, EventRecord.Kind.EVENT, where, 1, content, false);
     }
-    follow(copy, Bytes.copy(records, 0, length), true);
+    TestStore large = new TestStore(new Random(1));
+    large.openLarge();
+    if (isRestored) {
+      new StoreReplication(large.store).restore(Bytes.copy(records, 0, length));
+    } else {
+      follow(large, Bytes.copy(records, 0, length), true);
+    }
 
-    for (int i = 0; i < positions.length; i++) {
-      assertThat(copy.append("a", "id" + i)).isEqualTo(new AppendResult(positions[i], i, true));
+    for (int i = 0; i < count; i++) {
+      assertThat(large.store.read(Selection.all(i * gap), 1).getFirst().version()).isEqualTo(i);
+      assertThat(large.store.read(Selection.stream("a", i), 1).getFirst().position())
+          .isEqualTo(i * gap);
+      assertThat(large.append("a", "id" + i)).isEqualTo(new AppendResult(i * gap, i, true));
     }
   }
 }
