@@ -550,4 +550,16 @@ class ClusterEventsTest extends TwoNodes {
     }
     assertThat(follower.faults).isEmpty();
   }
+
+  @Test
+  void slotWithStreams_isNotGivenAwayBySetSlot() {
+    call(first, "SET b 1");
+    migrateKey("b", first, second);
+    append(first, "b", 0);
+    for (Hydrion node : List.of(second, first)) {
+      assertThat(call(node, "CLUSTER SETSLOT " + slot("b") + " NODE " + id(second)))
+          .contains("has event streams");
+    }
+    assertThat(read(second, "/streams/b")).containsExactly("b0");
+  }
 }

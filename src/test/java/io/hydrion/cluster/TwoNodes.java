@@ -133,6 +133,15 @@ public abstract class TwoNodes {
         .isEqualTo("OK");
   }
 
+  /** Opens the slot of a key for a key-by-key migration, and migrates only that key. */
+  static void migrateKey(String key, Hydrion from, Hydrion to) {
+    String setSlot = "CLUSTER SETSLOT " + slot(key);
+    assertThat(call(to, setSlot + " IMPORTING " + id(from))).isEqualTo("OK");
+    assertThat(call(from, setSlot + " MIGRATING " + id(to))).isEqualTo("OK");
+    assertThat(call(from, "MIGRATE 127.0.0.1 %d %s 0 60000".formatted(to.port(), key)))
+        .isEqualTo("OK");
+  }
+
   /** Gives a primary a replica that counts as in sync, but confirms nothing. */
   void addSilentReplica(Hydrion primary) {
     String id = "f".repeat(40);

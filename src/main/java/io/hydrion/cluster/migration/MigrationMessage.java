@@ -67,7 +67,16 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
     KEYS_LEFT(12),
 
     /** Asks a replica whether it could take over. The response is as for {@link #SUCCEED}. */
-    PROBE(13);
+    PROBE(13),
+
+    /** Asks the source whether it still runs a migration. The response is empty if it does not. */
+    RUNNING(14),
+
+    /**
+     * Asks whether a slot, passed as for {@link #KEYS_LEFT}, has event streams. The response is
+     * empty, or an error reply.
+     */
+    STREAMS_LEFT(15);
 
     private final int id;
 

@@ -75,6 +75,9 @@ public final class SlotExport {
   private volatile long sent;
   private @Nullable BacklogReader tail;
 
+  /** Whether the target has no slots yet, so that clients load no function libraries there. */
+  private boolean isTargetNew;
+
   /** The stores that both nodes had when the move began. */
   private List<StoreDefinition> stores = List.of();
 
@@ -99,6 +102,10 @@ public final class SlotExport {
     this.slots = slots;
     this.to = to;
     this.isPinned = isPinned;
+  }
+
+  long number() {
+    return number;
   }
 
   public BitSet slots() {
@@ -198,9 +205,7 @@ public final class SlotExport {
   }
 
   private void copy() throws IOException {
-    if (server.cluster().view().topology().slots(to).isEmpty()) {
-      server.snapshots().writeFunctions(sender); // a new node has no function libraries yet
-    }
+    isTargetNew = !server.cluster().view().topology().hasSlots(to);
     sendEvents();
     server
         .snapshots()
@@ -248,6 +253,9 @@ public final class SlotExport {
         filter.take(piece);
         left -= piece.length;
       }
+    }
+    if (isTargetNew && filter.takeNewLibraries()) {
+      server.snapshots().writeFunctions(sender);
     }
     sender.flush();
     sendEvents();

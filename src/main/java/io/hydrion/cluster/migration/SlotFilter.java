@@ -10,6 +10,7 @@ import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.memory.Heap;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.ScatterPolicy;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
@@ -47,6 +48,8 @@ final class SlotFilter implements RecordedCommands.Target {
   /** The database currently selected in the forwarded commands; negative if unknown. */
   private long sentDatabase = -1;
 
+  private boolean hasNewLibraries = true;
+
   SlotFilter(ServerContext context, BitSet slots, Disk.Output out) {
     this.slots = slots;
     this.out = out;
@@ -81,6 +84,13 @@ final class SlotFilter implements RecordedCommands.Target {
     }
   }
 
+  /** Whether this is the first call, or function libraries have changed since the last one. */
+  boolean takeNewLibraries() {
+    boolean had = hasNewLibraries;
+    hasNewLibraries = false;
+    return had;
+  }
+
   private void grow(long needed) throws IOException {
     long wanted = session.decoder().bufferLength(0, needed);
     byte[] larger = wanted > Integer.MAX_VALUE - 128 ? null : Heap.tryBytes((int) wanted);
@@ -99,6 +109,8 @@ final class SlotFilter implements RecordedCommands.Target {
       throw new IOException("all keys have been replaced or deleted");
     } else if (request.command().name().equals("select")) {
       database = request.longAt(1);
+    } else if (request.command().scatter().target() == ScatterPolicy.Target.SCRIPT_NODES) {
+      hasNewLibraries = true;
     }
     boolean[] isWanted = {false};
     request.route((each, i) -> isWanted[0] |= slots.get(each.slot(i)));

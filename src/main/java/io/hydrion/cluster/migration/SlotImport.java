@@ -1,6 +1,7 @@
 package io.hydrion.cluster.migration;
 
 import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.migration.MigrationMessage.Kind;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.execution.Worker;
@@ -44,7 +45,11 @@ final class SlotImport {
    */
   private static final long SILENCE_MILLIS_MAX = 600_000;
 
+  /** After this much silence, the source is asked whether it still runs the migration. */
+  private static final long QUIET_MILLIS = 1000;
+
   private final MigrationContext server;
+  private final long number;
   private final String from;
   private final BitSet slots;
   private final Worker worker;
@@ -62,8 +67,9 @@ final class SlotImport {
   private volatile boolean hasEnded;
 
   /** Creates the slot import, whose first step is to remove any keys left by an earlier attempt. */
-  SlotImport(MigrationContext server, String from, BitSet slots) {
+  SlotImport(MigrationContext server, long number, String from, BitSet slots) {
     this.server = server;
+    this.number = number;
     this.from = from;
     this.slots = slots;
     lastContactMillis = now();
@@ -148,7 +154,7 @@ final class SlotImport {
         }
       }
       case DROP -> end(false);
-      case CEDE, SUCCEED, LEARN, STREAM, STORES, KEYS_LEFT, PROBE ->
+      case CEDE, SUCCEED, LEARN, STREAM, STORES, KEYS_LEFT, PROBE, RUNNING, STREAMS_LEFT ->
           throw new IOException("not a slot migration message");
     }
   }
@@ -211,17 +217,32 @@ final class SlotImport {
   }
 
   /**
-   * Ends the import if the source has been silent for too long or no longer owns the slots. While
-   * the source owns them, it may be in the middle of the handover.
+   * Ends the import if the source has been silent for too long, no longer owns the slots, or has
+   * forgotten the migration in a restart. Otherwise it may be in the middle of the handover.
    */
   void check() {
-    boolean isSilent = now() - lastContactMillis > SILENCE_MILLIS_MAX;
-    if (isSilent || !server.cluster().owns(from, slots)) {
-      try {
-        thread.execute(() -> end(server.cluster().owns(server.cluster().id(), slots)));
-      } catch (RejectedExecutionException e) {
-        LOG.debug("It has ended");
-      }
+    long silentMillis = now() - lastContactMillis;
+    if (silentMillis > SILENCE_MILLIS_MAX || !server.cluster().owns(from, slots)) {
+      endSoon();
+    } else if (silentMillis > QUIET_MILLIS) {
+      byte[] question = new MigrationMessage(Kind.RUNNING, number, new byte[0]).toBytes();
+      server
+          .quorum()
+          .ask(from, question, QUIET_MILLIS)
+          .thenAccept(
+              answer -> {
+                if (answer.length == 0) {
+                  endSoon();
+                }
+              });
+    }
+  }
+
+  private void endSoon() {
+    try {
+      thread.execute(() -> end(server.cluster().owns(server.cluster().id(), slots)));
+    } catch (RejectedExecutionException e) {
+      LOG.debug("It has ended");
     }
   }
 

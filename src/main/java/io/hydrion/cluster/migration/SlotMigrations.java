@@ -196,6 +196,13 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
         .sum();
   }
 
+  /** Whether this node is the source or the target of an atomic migration of a slot. */
+  public synchronized boolean isMigrating(int slot) {
+    SlotExport leaving = export;
+    return (leaving != null && leaving.slots().get(slot))
+        || imports.values().stream().anyMatch(each -> !each.hasEnded() && each.slots().get(slot));
+  }
+
   /**
    * Returns an error reply if the slot cannot be migrated key by key, or null if it can. Blocks.
    */
@@ -289,6 +296,21 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
           + owner.info().address()
           + " does not tell whether it still has keys of hash slot "
           + slot;
+    }
+  }
+
+  /** As {@link #refuseMoveByKeys}, but asks the slot's owner, which may be another node. */
+  public @Nullable String refuseToLeaveStreams(Node owner, int slot) {
+    if (cluster.view().isSelf(owner)) {
+      return refuseMoveByKeys(slot);
+    }
+    byte[] question = new MigrationMessage(Kind.STREAMS_LEFT, slot, Bytes.EMPTY).toBytes();
+    try {
+      byte[] error = server.quorum().ask(owner.id(), question, STORES_MILLIS).join();
+      return error.length == 0 ? null : Printable.line(Bytes.string(error));
+    } catch (CompletionException e) {
+      return "ERR %s does not tell whether it has event streams in hash slot %s"
+          .formatted(owner.info().address(), slot);
     }
   }
 
@@ -404,6 +426,15 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       } else if (message.kind() == Kind.KEYS_LEFT) {
         return CompletableFuture.completedFuture(
             keysLeft(Math.clamp(message.move(), 0, Slots.COUNT - 1)));
+      } else if (message.kind() == Kind.STREAMS_LEFT) {
+        int slot = Math.clamp(message.move(), 0, Slots.COUNT - 1);
+        return CompletableFuture.supplyAsync(
+            () -> Bytes.of(Objects.requireNonNullElse(refuseMoveByKeys(slot), "")),
+            Thread::startVirtualThread);
+      } else if (message.kind() == Kind.RUNNING) {
+        SlotExport leaving = export;
+        boolean isRunning = leaving != null && leaving.number() == message.move();
+        return CompletableFuture.completedFuture(isRunning ? new byte[] {1} : Bytes.EMPTY);
       }
       return importOf(message).answer(message);
     } catch (IOException e) {
@@ -460,7 +491,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
         || imports.values().stream().anyMatch(other -> other.slots().intersects(slots))) {
       throw new IOException(BUSY);
     }
-    SlotImport slotImport = new SlotImport(server, message.from(), slots);
+    SlotImport slotImport = new SlotImport(server, message.move(), message.from(), slots);
     imports.put(message.move(), slotImport);
     return slotImport;
   }
@@ -605,9 +636,12 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     } else if (to.equals(cluster.id()) || requested.size() >= REQUESTED_MAX) {
       return "ERR " + (to.equals(cluster.id()) ? "This node has them" : "Too many moves");
     }
-    requested.add(new Placement.Transfer(slots, to));
-    begin();
-    return null;
+    String error = cluster.view().topology().refuseIfOpen(slots);
+    if (error == null) {
+      requested.add(new Placement.Transfer(slots, to));
+      begin();
+    }
+    return error;
   }
 
   private synchronized void begin() {

@@ -228,6 +228,25 @@ public final class Topology {
     return moves;
   }
 
+  /** Whether a slot is being moved to a node key by key, so that it may have the only copies. */
+  public boolean isImporting(String id) {
+    return moves.containsValue(id);
+  }
+
+  /** The nodes to which slots are being moved key by key. */
+  public List<Node> importers() {
+    return nodes().stream().filter(node -> isImporting(node.id())).toList();
+  }
+
+  /** Returns an error reply if one of the slots is being moved key by key, and otherwise null. */
+  public @Nullable String refuseIfOpen(BitSet slots) {
+    return moves.keySet().stream()
+        .filter(slots::get)
+        .map(slot -> "ERR Slot " + slot + " is being moved key by key")
+        .findFirst()
+        .orElse(null);
+  }
+
   /** The ids of nodes that have been removed, and may still run; oldest first. */
   public List<String> left() {
     return left;
@@ -383,7 +402,7 @@ public final class Topology {
     if (old == null
         || !old.hasFailed()
         || hasSlots(id)
-        || moves.containsValue(id)
+        || isImporting(id)
         || !replicas(id).isEmpty()) {
       return false;
     }
@@ -439,6 +458,9 @@ public final class Topology {
         case TopologyChange.Forget forget -> {
           // Ignore repeats: tools send CLUSTER FORGET to every node.
           if (!left.contains(forget.id())) {
+            if (!known(forget.id()).hasFailed()) {
+              requireNoImport(forget.id());
+            }
             forget(known(forget.id()));
           }
         }
@@ -476,10 +498,11 @@ public final class Topology {
         case TopologyChange.Recover recover -> recover(recover);
         case TopologyChange.ClearLosses clear -> clearLosses(clear.epoch());
         case TopologyChange.Configure configure -> file = configure.file();
-        case TopologyChange.Receive receive ->
-            copies.put(
-                knownPrimary(receive.id()).id(),
-                copies(receive.id()).withIncoming(receive.slots()));
+        case TopologyChange.Receive receive -> {
+          requireClosed(receive.slots());
+          copies.put(
+              knownPrimary(receive.id()).id(), copies(receive.id()).withIncoming(receive.slots()));
+        }
         case TopologyChange.Abandon abandon ->
             abandon(knownPrimary(abandon.id()).id(), abandon.slots());
         case TopologyChange.Share share -> share(share);
@@ -576,6 +599,20 @@ public final class Topology {
         throw new ChangeRefusedException("ERR Target node is not a master");
       }
       return node;
+    }
+
+    /** An atomic migration takes only the owner's keys, so it would lose those that have moved. */
+    private void requireClosed(BitSet slots) throws ChangeRefusedException {
+      String error = before.refuseIfOpen(slots);
+      if (error != null) {
+        throw new ChangeRefusedException(error);
+      }
+    }
+
+    private void requireNoImport(String id) throws ChangeRefusedException {
+      if (before.isImporting(id)) {
+        throw new ChangeRefusedException("ERR A slot is being moved to node " + id + " key by key");
+      }
     }
 
     private void put(Node node) {
@@ -677,6 +714,9 @@ public final class Topology {
           throw new ChangeRefusedException("ERR Node " + to + " has given up slot " + slot);
         }
       }
+      if (change.slots().intersects(before.slots(change.from()))) {
+        requireClosed(change.slots()); // a repeated commit must not be refused
+      }
       copies.put(change.from(), copies(change.from()).withStale(change.slots()));
       assign(new TopologyChange.Assign(change.slots(), to, change.isPinned()));
     }
@@ -691,6 +731,7 @@ public final class Topology {
           throw new ChangeRefusedException(
               "ERR To set a master the node must be empty and without assigned slots.");
         }
+        requireNoImport(node.id());
       }
       put(primary == null ? node.asPrimary(epoch) : node.asReplica(primary, false));
     }

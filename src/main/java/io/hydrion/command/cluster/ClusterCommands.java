@@ -913,6 +913,8 @@ public final class ClusterCommands {
       out.error("ERR I don't know about node " + request.textUpToNul(4));
     } else if (!other.isPrimary()) {
       out.error("ERR Target node is not a master");
+    } else if (moves().isMigrating(slot)) {
+      out.error("ERR Slot " + slot + " is being migrated already, see CLUSTER MOVES");
     } else {
       TopologyChange move = new TopologyChange.Move(slot, leaves ? other.id() : cluster.id());
       Offload.replyOk(
@@ -954,21 +956,19 @@ public final class ClusterCommands {
       Offload.replyOk(request, out, () -> cluster.confirmOwner(slot, to.id()));
     } else {
       TopologyChange assign = new TopologyChange.Assign(only(slot), to.id(), true);
-      // Tools migrate only database 0 and send SETSLOT to the new owner first, so ask the old owner
-      // about keys in other databases.
-      Node source =
-          owner == null
-                  || owner.hasFailed()
-                  || owner.equals(to)
-                  || cluster.view().isSelf(owner)
-                  || request.keyspace().stores().isSingle()
-              ? null
-              : owner;
+      // Tools migrate only the keys of database 0 and send SETSLOT to the new owner first, so ask
+      // the old owner about event streams, and about keys in other databases.
+      Node source = owner == null || owner.hasFailed() || owner.equals(to) ? null : owner;
+      boolean mayHaveKeys =
+          !cluster.view().isSelf(owner) && !request.keyspace().stores().isSingle();
       Offload.replyOk(
           request,
           out,
           () -> {
-            String refusal = source == null ? null : moves().refuseToLeaveKeys(source, slot);
+            String refusal = source == null ? null : moves().refuseToLeaveStreams(source, slot);
+            if (refusal == null && source != null && mayHaveKeys) {
+              refusal = moves().refuseToLeaveKeys(source, slot);
+            }
             return refusal == null ? cluster.change(assign) : refusal;
           });
     }
