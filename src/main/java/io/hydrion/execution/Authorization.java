@@ -68,9 +68,11 @@ public final class Authorization {
    * @return the error to reply; null when the command may run
    */
   public static @Nullable String refuse(Session session, Request request) {
-    if (session.peer() == Session.Peer.NODE && request.command().name().equals("replconf")) {
-      // Always allow REPLCONF from another cluster node, which uses it to switch the user on whose
-      // behalf it forwards commands.
+    if (session.peer() == Session.Peer.NODE
+        && (request.command().name().equals("replconf")
+            || request.command().name().equals("asking"))) {
+      // Another cluster node sends these itself: REPLCONF switches the user on whose behalf it
+      // forwards commands, and ASKING follows a key that has migrated.
       return null;
     }
     Denial denial = check(session, request, session.nextDatabase(), contextOf(session));
