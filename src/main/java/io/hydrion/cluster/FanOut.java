@@ -4,6 +4,7 @@ import io.hydrion.cluster.proxy.FailoverWait;
 import io.hydrion.cluster.proxy.Forwarder;
 import io.hydrion.cluster.proxy.ForwardingTransport;
 import io.hydrion.cluster.proxy.Proxy;
+import io.hydrion.cluster.proxy.ScatterGather;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyView;
@@ -27,7 +28,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BiFunction;
 import java.util.function.Function;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -83,10 +83,7 @@ public final class FanOut {
    */
   public static boolean canRunLocally(Request request, Cluster cluster) {
     TopologyView view = cluster.view();
-    return !request.suspension().mayBlock()
-        && view.isUp()
-        && view.hasAllSlots()
-        && view.topology().moves().isEmpty();
+    return !request.suspension().mayBlock() && view.isUp() && view.hasAllSlots();
   }
 
   /**
@@ -128,15 +125,10 @@ public final class FanOut {
     while (true) {
       Topology topology = cluster.view().topology();
       Round round = new Round(topology, command, budget);
-      List<Node> targets =
-          topology.moves().keySet().stream()
-              .flatMap(slot -> Stream.ofNullable(topology.target(slot)))
-              .distinct()
-              .toList();
-      if (round.ask(owners(topology), false) && round.ask(targets, true)) {
+      if (round.ask(owners(topology), false) && round.ask(topology.importers(), true)) {
         return round.replies;
       } else if (clock.monotonicMillis() > until) {
-        throw new CommandError(SlotInterceptor.SLOTS_MOVING);
+        throw new CommandError(ScatterGather.SLOTS_MOVING);
       }
       budget.release(budget.bytes() - reserved);
       clock.park(RETRY_NANOS);
@@ -169,7 +161,7 @@ public final class FanOut {
       byte[] reply = await(each, budget);
       String error = Replies.errorText(reply, reply.length);
       if (error != null) {
-        throw new CommandError(Proxy.isRedirection(error) ? SlotInterceptor.SLOTS_MOVING : error);
+        throw new CommandError(Proxy.isRedirection(error) ? ScatterGather.SLOTS_MOVING : error);
       }
     }
   }
@@ -243,7 +235,7 @@ public final class FanOut {
           // Report the node as unreachable instead of replying INDOUBT (outcome unknown), because a
           // read is always safe to retry.
           throw new CommandError(ForwardingTransport.UNREACHABLE);
-        } else if (!error.equals(SlotInterceptor.SLOTS_MOVING)) {
+        } else if (!error.equals(ScatterGather.SLOTS_MOVING)) {
           throw new CommandError(error);
         }
         cluster.learn(nodes.get(i).id());
@@ -282,7 +274,7 @@ public final class FanOut {
       topology.moves().forEach((slot, target) -> slots.set(slot, target.equals(cluster.id())));
     }
     if (epoch != topology.epoch()) {
-      throw new CommandError(SlotInterceptor.SLOTS_MOVING);
+      throw new CommandError(ScatterGather.SLOTS_MOVING);
     }
     Part part = new Part(cluster, topology, slots, mark);
     part.confirm();
@@ -337,7 +329,7 @@ public final class FanOut {
       if (!cluster.hasLease() && !cluster.quorum().isInGracePeriod()) {
         throw new CommandError(Errors.CLUSTER_DOWN);
       } else if (view.topology().epoch() != epoch || view.isHolding() || !cluster.hasLease()) {
-        throw new CommandError(SlotInterceptor.SLOTS_MOVING);
+        throw new CommandError(ScatterGather.SLOTS_MOVING);
       }
     }
   }

@@ -19,17 +19,19 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Glob;
 import org.jspecify.annotations.Nullable;
 
 /** Lets commands run only where their keys are, and redirects them otherwise. Thread-safe. */
 final class SlotInterceptor extends ClusterInterceptor {
-  static final String SLOTS_MOVING = "TRYAGAIN Slots are moving";
-
   /**
    * The topology view with which a script or transaction started, and the slot of its declared keys
    * (negative if it has none).
+   *
+   * @param isProxied whether its client sees the cluster as one server
    */
-  private record Admitted(TopologyView view, int slot) implements CommandInterceptor.Admission {}
+  private record Admitted(TopologyView view, int slot, boolean isProxied)
+      implements CommandInterceptor.Admission {}
 
   private final StoreCheck stores;
 
@@ -39,27 +41,27 @@ final class SlotInterceptor extends ClusterInterceptor {
   }
 
   /**
-   * Whether a forwarded SCAN could miss keys, because the sender's topology differs from this
-   * node's or slots are being handed over.
+   * Whether a forwarded command for all nodes could miss keys, because the sender's topology
+   * differs from this node's or slots are being handed over.
    */
   private static boolean mayMissKeys(Request request, TopologyView view) {
     ClusterState.Epoch known = request.session().cluster().peerEpoch();
     return known != null
-        && ScatterGather.isScan(request)
+        && ScatterGather.needsAllShards(request)
         && (known.number() != view.topology().epoch() || view.isHolding());
   }
 
   @Override
   public boolean mayReplaceReply(Request request) {
-    return !request.isNested() && ScatterGather.isScan(request);
+    return !request.isNested() && ScatterGather.needsAllShards(request) && !request.isWrite();
   }
 
-  /** Replaces a forwarded SCAN's reply with TRYAGAIN if slots may have moved away while it ran. */
+  /** Replaces a forwarded read's reply with TRYAGAIN if slots may have moved away while it ran. */
   @Override
   public void replied(Request request, RespWriter out, int from) {
     if (mayReplaceReply(request) && mayMissKeys(request, cluster.view())) {
       out.truncate(from);
-      out.error(SLOTS_MOVING);
+      out.error(ScatterGather.SLOTS_MOVING);
     } else {
       super.replied(request, out, from);
     }
@@ -72,7 +74,22 @@ final class SlotInterceptor extends ClusterInterceptor {
     if (view.isHolding()) {
       request.route((each, i) -> isHeld[0] |= view.isHeld(each.slot(i)));
     }
-    return isHeld[0];
+    return isHeld[0] || awaitsHandover(request, view);
+  }
+
+  /**
+   * Whether a command without keys must wait for the end of a handover, because the new owner would
+   * miss its changes, or its reply would be out of date.
+   */
+  private static boolean awaitsHandover(Request request, TopologyView view) {
+    boolean[] awaits = {false};
+    if (view.isHolding()) {
+      boolean isForwarded = request.session().peer() == Session.Peer.NODE;
+      request.forEachCommand(
+          each ->
+              awaits[0] |= ScatterGather.needsAllShards(each) && (isForwarded || each.isWrite()));
+    }
+    return awaits[0];
   }
 
   @Override
@@ -160,11 +177,12 @@ final class SlotInterceptor extends ClusterInterceptor {
       // This error makes the proxy forward EXEC to the node on which the client's keys are watched.
       return Errors.CROSS_SLOT;
     }
-    if (mayMissKeys(request, view)) {
-      return SLOTS_MOVING;
-    }
     if (isCalledByScript) {
       return refuseCall(request, view);
+    } else if (awaitsHandover(request, view)) {
+      return HELD;
+    } else if (mayMissKeys(request, view)) {
+      return ScatterGather.SLOTS_MOVING;
     }
     Routing routing = new Routing(view);
     request.route(routing);
@@ -176,7 +194,9 @@ final class SlotInterceptor extends ClusterInterceptor {
       verdict = Routing.Verdict.MOVED;
     }
     if (request.command().runsScript() || request.command().has(CommandFlags.LOCKS_QUEUED)) {
-      request.worker().admission = isUp ? new Admitted(view, routing.slot()) : null;
+      Session session = request.session();
+      boolean isProxied = proxy.serves(session) || session.peer() == Session.Peer.NODE;
+      request.worker().admission = isUp ? new Admitted(view, routing.slot(), isProxied) : null;
     }
     if (verdict == Routing.Verdict.RUN && view.isHeld(routing.slot())) {
       return HELD;
@@ -221,6 +241,9 @@ final class SlotInterceptor extends ClusterInterceptor {
     if (!(request.worker().admission instanceof Admitted admission)) {
       boolean isUp = current.isUp() && cluster.hasLease();
       return scriptError(request, decide(request, routing, isUp), routing.slot());
+    } else if (admission.isProxied && missesOtherNodes(request, admission.view)) {
+      return "ERR '%s' spans all shards of a cluster, so it cannot run in a script"
+          .formatted(request.command().fullName());
     }
     // Only the script's declared slot has been locked from the start; any other slot may have
     // migrated since.
@@ -230,6 +253,26 @@ final class SlotInterceptor extends ClusterInterceptor {
       request.route(routing);
     }
     return scriptError(request, decide(request, routing, true), routing.slot());
+  }
+
+  /**
+   * Whether a command is about the keys of other nodes too. KEYS and SCAN are not if the hash tag
+   * of their pattern confines them to a slot of this node.
+   */
+  private static boolean missesOtherNodes(Request request, TopologyView view) {
+    if (!ScatterGather.needsAllShards(request) || view.hasAllSlots()) {
+      return false;
+    }
+    int pattern = request.command().name().equals("keys") ? 1 : 0;
+    for (int i = 2; i + 1 < request.argc(); i += 2) {
+      pattern = request.is(i, "match") ? i + 1 : pattern;
+    }
+    int slot =
+        pattern == 0
+            ? -1
+            : Glob.slotOfTag(
+                request.bytes(pattern), request.offset(pattern), request.length(pattern));
+    return slot < 0 || !view.serves(slot);
   }
 
   private Routing.Verdict decide(Request request, Routing routing, boolean isUp) {

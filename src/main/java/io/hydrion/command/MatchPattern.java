@@ -1,7 +1,6 @@
 package io.hydrion.command;
 
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Slots;
 import io.hydrion.util.text.Glob;
 import java.nio.ByteBuffer;
 
@@ -27,7 +26,7 @@ public final class MatchPattern {
   /** Whether the pattern can match more than one string. */
   public boolean hasWildcard() {
     for (int i = offset; i < offset + length; i++) {
-      if (isSpecial(pattern[i])) {
+      if (Glob.isSpecial(pattern[i])) {
         return true;
       }
     }
@@ -39,21 +38,6 @@ public final class MatchPattern {
    * wildcard before its end; otherwise -1.
    */
   public int slotOfTag() {
-    int open = -1;
-    for (int i = offset; i < offset + length; i++) {
-      if (isSpecial(pattern[i])) {
-        return -1;
-      }
-      if (pattern[i] == '{' && open < 0) {
-        open = i;
-      } else if (pattern[i] == '}' && open >= 0) {
-        return i == open + 1 ? -1 : Slots.of(pattern, open, i + 1 - open);
-      }
-    }
-    return -1;
-  }
-
-  private static boolean isSpecial(byte c) {
-    return c == '*' || c == '?' || c == '[' || c == '\\';
+    return Glob.slotOfTag(pattern, offset, length);
   }
 }

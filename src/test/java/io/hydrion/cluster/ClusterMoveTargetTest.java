@@ -4,15 +4,25 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
 import io.hydrion.cluster.topology.MetadataQuorum;
+import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.execution.session.Session;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.Nightly;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
+import java.time.Duration;
+import java.util.BitSet;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntConsumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Pipeline;
@@ -28,6 +38,9 @@ class ClusterMoveTargetTest extends TwoNodes {
   /** A callback that receives the length of each message that the first node is about to send. */
   private volatile IntConsumer beforeMessage = length -> {};
 
+  /** A callback that runs while commands are paused, just before slots change their owner. */
+  private volatile Runnable beforeCommit = () -> {};
+
   @Override
   MetadataQuorum quorum() {
     return (MetadataQuorum)
@@ -37,6 +50,10 @@ class ClusterMoveTargetTest extends TwoNodes {
             (self, method, args) -> {
               if (method.getName().equals("ask")) {
                 beforeMessage.accept(((byte[]) args[1]).length);
+              } else if (method.getName().equals("propose")
+                  && args[0] instanceof TopologyChange.CommitMigration commit
+                  && !commit.slots().isEmpty()) {
+                beforeCommit.run();
               }
               return method.invoke(authority, args);
             });
@@ -63,11 +80,15 @@ class ClusterMoveTargetTest extends TwoNodes {
 
   /** Moves the slot of "b" to the second node, and tells whether that has worked. */
   private boolean move() {
+    return move(second);
+  }
+
+  private boolean move(Hydrion to) {
     String before = call(first, "CLUSTER MOVES");
-    assertThat(call(first, "CLUSTER MIGRATESLOTS SLOTSRANGE 3300 3300 NODE " + id(second)))
+    assertThat(call(first, "CLUSTER MIGRATESLOTS SLOTSRANGE 3300 3300 NODE " + id(to)))
         .isEqualTo("OK");
     await().atMost(AWAIT_TIMEOUT).until(() -> ended(call(first, "CLUSTER MOVES")) > ended(before));
-    return authority.topology().slots(id(second)).get(3300);
+    return authority.topology().slots(id(to)).get(3300);
   }
 
   private static int ended(String moves) {
@@ -163,5 +184,124 @@ class ClusterMoveTargetTest extends TwoNodes {
       assertThat(call(first, "XAUTOCLAIM b g d 0 0 JUSTID")).endsWith("[1-0, 2-0, 3-0]]");
       await().atMost(AWAIT_TIMEOUT).until(() -> call(client, "XPENDING b g").startsWith("[1, "));
     }
+  }
+
+  /** Runs a task once, while the list is being copied. */
+  private void whileCopying(Runnable task) {
+    fillList();
+    AtomicInteger pieces = new AtomicInteger();
+    beforeMessage =
+        length -> {
+          if (length > 10_000 && pieces.incrementAndGet() == 3) {
+            task.run();
+          }
+        };
+  }
+
+  @Test
+  void slotThatMovesKeyByKey_cannotAlsoMoveAtomically() throws IOException {
+    call(first, "SET b 1");
+    migrateKey("b", first, second);
+    BitSet slots = new BitSet();
+    slots.set(3300);
+    for (Hydrion to : List.of(second, join())) {
+      assertThat(call(first, "CLUSTER MIGRATESLOTS SLOTSRANGE 3300 3300 NODE " + id(to)))
+          .contains("key by key");
+      assertThat(authority.propose(new TopologyChange.Receive(slots, id(to))))
+          .isCompletedExceptionally();
+    }
+    assertThat(call(first, "GET b")).isEqualTo("1");
+  }
+
+  @Test
+  void slotThatMovesAtomically_cannotBeOpenedByItsSourceOrTarget() {
+    List<String> replies = new CopyOnWriteArrayList<>();
+    whileCopying(
+        () -> {
+          replies.add(call(second, "CLUSTER SETSLOT 3300 IMPORTING " + id(first)));
+          replies.add(call(first, "CLUSTER SETSLOT 3300 MIGRATING " + id(second)));
+        });
+    assertThat(move()).isTrue();
+    assertThat(replies).hasSize(2).allMatch(reply -> reply.contains("CLUSTER MOVES"));
+  }
+
+  @Test
+  void slotThatAThirdNodeOpens_failsTheMove() throws IOException {
+    Hydrion third = join();
+    whileCopying(
+        () -> {
+          call(third, "CLUSTER SETSLOT 3300 IMPORTING " + id(first));
+          call(third, "SET {b}new 1");
+        });
+    assertThat(move()).isFalse();
+    assertThat(call(first, "GET {b}new")).isEqualTo("1");
+  }
+
+  @Test
+  void nodeThatImportsKeys_neitherLeavesNorBecomesAReplica() throws IOException {
+    Hydrion third = join();
+    call(first, "SET b 1");
+    migrateKey("b", first, third);
+    assertThat(authority.propose(new TopologyChange.Replicate(id(third), id(second))))
+        .isCompletedExceptionally();
+    assertThat(call(third, "CLUSTER LEAVE")).contains("key by key");
+    assertThat(call(first, "GET b")).isEqualTo("1");
+  }
+
+  @Test
+  void libraryThatIsLoadedDuringTheFirstMove_reachesTheNewNode() throws IOException {
+    Hydrion third = join();
+    whileCopying(
+        () -> {
+          try (Jedis client = direct(first)) {
+            client.functionLoad(
+                "#!lua name=lib\nredis.register_function('f', function() return 7 end)");
+          }
+        });
+    assertThat(move(third)).isTrue();
+    assertThat(call(third, "FCALL f 1 b")).isEqualTo("7");
+  }
+
+  @Test
+  @Integration
+  void importThatItsSourceHasForgotten_ends() {
+    // The message that aborts the move is lost too, as when the source crashes.
+    AtomicInteger messagesLost = new AtomicInteger();
+    whileCopying(
+        () -> {
+          beforeMessage =
+              length -> {
+                if (messagesLost.incrementAndGet() <= 2) {
+                  throw new IllegalStateException("the source has crashed");
+                }
+              };
+        });
+    assertThat(move()).isFalse();
+    await()
+        .atMost(Duration.ofSeconds(20))
+        .until(() -> call(second, "CLUSTER MOVES").contains("slots_arriving:0"));
+    assertThat(move()).isTrue();
+    assertThat(call(first, "LLEN b")).isEqualTo("" + ELEMENTS);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"FLUSHALL, OK, 0", "FLUSHDB, OK, 0", "KEYS *, [b], 1", "DBSIZE, 1, 1"})
+  void commandForAllNodes_thatArrivesDuringTheHandover_coversTheSlotOnce(
+      String command, String reply, String keysLeft) throws IOException {
+    Hydrion third = join();
+    call(first, "SET b 1");
+    FutureTask<String> running = new FutureTask<>(() -> call(second, command));
+    var sessions = TestServers.backend(first).context().sessions();
+    beforeCommit =
+        () -> {
+          Thread.startVirtualThread(running);
+          await()
+              .atMost(AWAIT_TIMEOUT)
+              .until(
+                  () -> running.isDone() || sessions.all().stream().anyMatch(Session::isPostponed));
+        };
+    assertThat(move(third)).isTrue();
+    assertThat(running).succeedsWithin(AWAIT_TIMEOUT).isEqualTo(reply);
+    assertThat(call(first, "EXISTS b")).isEqualTo(keysLeft);
   }
 }

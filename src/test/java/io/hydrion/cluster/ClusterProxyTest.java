@@ -10,6 +10,8 @@ import io.hydrion.TestServers;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.memory.Allocations;
 import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.ScatterPolicy;
 import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.TestSocket;
@@ -416,6 +418,69 @@ class ClusterProxyTest extends TwoNodes {
       assertThat(call(first, "FUNCTION KILL")).startsWith("BUSY");
       assertThat(call(first, "SCRIPT KILL")).isEqualTo("OK");
       assertThat(String.valueOf(caller.read())).contains("Script killed by user");
+    }
+  }
+
+  @Test
+  void keyThatHasMigrated_isReadByAUserWhoMayNotSendAsking() throws IOException {
+    call(first, "ACL SETUSER app on nopass ~* +@read +@write");
+    call(first, "SET b 1");
+    migrateKey("b", first, second);
+    try (Jedis client = connect(first)) {
+      client.auth("app", "x");
+      assertThat(call(client, "GET b")).isEqualTo("1");
+    }
+  }
+
+  @Test
+  void restoredFunctions_reachAllNodes() {
+    try (Jedis client = connect(first)) {
+      client.functionLoad(LIBRARY);
+      byte[] dump = client.functionDump();
+      client.functionFlush();
+      client.functionRestore(dump);
+      assertThat(call(client, "FCALL f 1 a")).isEqualTo("7");
+    }
+  }
+
+  @Test
+  void keylessWritesThatClientsSendToAllShards_areScatteredByTheProxy() {
+    assertThat(TestServers.backend(first).context().commands().all())
+        .filteredOn(command -> command.has(CommandFlags.WRITE))
+        .filteredOn(command -> command.tips().contains("request_policy:all_shards"))
+        .isNotEmpty()
+        .noneMatch(command -> command.scatter().equals(ScatterPolicy.NONE));
+  }
+
+  @Test
+  void transaction_cannotChangeTheFunctionsOfOneNode() {
+    try (Jedis client = connect(first)) {
+      for (String command : List.of("LOAD x", "DELETE x", "FLUSH", "RESTORE x")) {
+        call(client, "MULTI");
+        assertThat(call(client, "FUNCTION " + command)).startsWith("CROSSSLOT");
+        assertThat(call(client, "EXEC")).startsWith("EXECABORT");
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"0", "1 a", "1 b"})
+  void script_cannotTakeOneNodesKeysForAll(String keys) {
+    call(first, "SET a 1");
+    String eval = "EVAL return(redis.call(unpack(ARGV))) " + keys + " ";
+    for (String command :
+        List.of("KEYS *", "SCAN 0", "SCAN 0 MATCH a*", "DBSIZE", "FLUSHDB", "FLUSHALL")) {
+      assertThat(call(first, eval + command)).as(command).contains("spans all shards");
+    }
+    String here = keys.equals("1 a") ? "{a}" : "{b}";
+    String elsewhere = keys.equals("1 a") ? "{b}" : "{a}";
+    call(first, "SET " + here + "x 1");
+    for (String command : List.of("KEYS %s*", "SCAN 0 COUNT 10 MATCH %s*")) {
+      assertThat(call(first, eval + command.formatted(here))).contains(here + "x");
+      assertThat(call(first, eval + command.formatted(elsewhere))).contains("spans all shards");
+    }
+    try (Jedis client = direct(second)) {
+      assertThat(call(client, "EVAL return(redis.call('KEYS','a*')) 0")).isEqualTo("[a]");
     }
   }
 }

@@ -119,9 +119,11 @@ public final class Forwarder implements ClusterState.Forwarding {
     }
 
     @Nullable Node destination(Topology topology) {
-      if (node == null) {
-        return topology.owner(slot);
-      }
+      return node == null ? topology.owner(slot) : successor(node, topology);
+    }
+
+    /** Returns a node as a later topology has it, or the primary that has replaced it. */
+    static @Nullable Node successor(Node node, Topology topology) {
       Node current = topology.node(node.id());
       return node.isPrimary() && current != null && current.primary() != null
           ? topology.node(current.primary())

@@ -31,10 +31,16 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Runs commands that span several nodes: each node does its part, and the replies are merged. */
 public final class ScatterGather {
+  /** The error of a command for all nodes that could miss keys, or find them twice. */
+  public static final String SLOTS_MOVING = "TRYAGAIN Slots are moving";
+
+  /** How often a command for all primaries runs, if slots keep moving meanwhile. */
+  private static final int ROUNDS_MAX = 20;
 
   /**
    * The estimated memory overhead of forwarding one slot's part of a split command, excluding its
@@ -56,6 +62,9 @@ public final class ScatterGather {
    * Positions within a slot differ between nodes, so they are valid only in the topology epoch that
    * the mark stands for. The base is above all cursors of a single node. Any cursor fits into a
    * double, and it has at most 14 digits, which Lua prints exactly, unless a slot has millions of keys.
+   *
+   * A slot that moves key by key is scanned on its owner and then on its target, so that a key that
+   * moves meanwhile is found twice rather than missed. Positions on the target have another mark.
    */
   private static final long CURSOR_BASE = 1L << 43;
 
@@ -69,12 +78,23 @@ public final class ScatterGather {
     return switch (request.command().scatter().target()) {
       case ONE_NODE, KEY_OWNERS, KEY_OWNERS_IF_ALLOWED -> false;
       case PRIMARIES, CURSOR_OWNER -> true;
-      case SCRIPT_NODES -> !request.session().isInTransaction();
+      case SCRIPT_NODES -> needsAllShards(request) || !request.session().isInTransaction();
       case PRIMARIES_AFTER_WRITES ->
           !request.session().isInTransaction()
               && request.session().cluster().forwarding() instanceof Forwarder f
               && f.hasWritten();
     };
+  }
+
+  /**
+   * Whether a command is wrong unless it covers every slot: it reads or deletes all keys, or
+   * changes the function libraries.
+   */
+  public static boolean needsAllShards(Request request) {
+    Target target = request.command().scatter().target();
+    return target == Target.PRIMARIES
+        || target == Target.CURSOR_OWNER
+        || (target == Target.SCRIPT_NODES && request.command().has(CommandFlags.WRITE));
   }
 
   /**
@@ -135,6 +155,9 @@ public final class ScatterGather {
     List<Call> calls = new ArrayList<>();
     if (isScan(request)) {
       scan(forwarder, topology, request, then);
+    } else if (target == Target.PRIMARIES) {
+      byte[] command = command(request, request::copy);
+      new Everywhere(forwarder, caller, command, merge, isWrite, then).run(topology, 1);
     } else if (!isSplitByKey(target, true)) {
       byte[] command = command(request, i -> request.copy(i));
       List<Node> nodes =
@@ -177,6 +200,58 @@ public final class ScatterGather {
     }
     if (!calls.isEmpty()) {
       forwarder.send(calls, topology, false);
+    }
+  }
+
+  /**
+   * A command on the keys of all nodes. A node runs it only under the sender's topology, so each
+   * key has been covered once unless slots have moved by the end. It then runs again.
+   */
+  private record Everywhere(
+      Forwarder forwarder,
+      ForwardedClient caller,
+      byte[] command,
+      Merge merge,
+      boolean isWrite,
+      Consumer<OwnedBytes> then) {
+    void run(Topology topology, int round) {
+      List<Node> nodes =
+          Stream.concat(topology.slotOwners().stream(), topology.importers().stream())
+              .distinct()
+              .toList();
+      Consumer<OwnedBytes> end =
+          reply -> {
+            Topology newest = forwarder.newest();
+            if (reply.array()[0] == '-' || haveSameSlots(nodes, topology, newest)) {
+              then.accept(reply);
+              return;
+            }
+            reply.release();
+            if (round < ROUNDS_MAX && !newest.slotOwners().isEmpty()) {
+              run(newest, round + 1);
+            } else {
+              then.accept(OwnedBytes.wrap(Bytes.of("-" + SLOTS_MOVING + "\r\n")));
+            }
+          };
+      Gathering gathering = new Gathering(forwarder, nodes.size(), new int[0], merge, isWrite, end);
+      List<Call> calls = new ArrayList<>();
+      for (Node node : nodes) {
+        Consumer<OwnedBytes> part = gathering.part(calls.size());
+        calls.add(
+            new Call(caller, Kind.LONG, 0, node, !isWrite, OwnedBytes.wrap(command), 1, part));
+      }
+      forwarder.send(calls, topology, false);
+    }
+
+    /** Whether the nodes, or their successors after a failover, have kept their slots. */
+    private static boolean haveSameSlots(List<Node> nodes, Topology old, Topology newest) {
+      for (Node node : nodes) {
+        Node current = Call.successor(node, newest);
+        if (current == null || !newest.slots(current.id()).equals(old.slots(node.id()))) {
+          return false;
+        }
+      }
+      return newest.moves().keySet().equals(old.moves().keySet());
     }
   }
 
@@ -288,7 +363,12 @@ public final class ScatterGather {
       then.accept(page(end % Slots.COUNT, 0, List.of()));
       return;
     }
-    long mark = topology.epoch() % MARKS;
+    Node target = topology.target(slot);
+    long targetMark = (topology.epoch() + MARKS / 2) % MARKS;
+    boolean isAtTarget = target != null && cursor >= CURSOR_BASE && markOf(cursor) == targetMark;
+    long mark = isAtTarget ? targetMark : topology.epoch() % MARKS;
+    long afterRange =
+        target == null || isAtTarget ? end % Slots.COUNT : clusterCursor(slot, targetMark);
     long own = nodeCursor(cursor, mark);
     byte[] command =
         command(
@@ -303,12 +383,20 @@ public final class ScatterGather {
             // page whose cursor makes the client scan this range again.
             then.accept(page(cursor == 0 ? CURSOR_BASE : cursor, 0, List.of()));
           } else {
-            then.accept(continued(reply, mark, end));
+            then.accept(continued(reply, mark, end, afterRange));
           }
         };
     ForwardedClient caller = ForwardedClient.of(request.session());
     forwarder.send(
-        new Call(caller, Kind.LONG, slot, null, true, OwnedBytes.wrap(command), 1, answer),
+        new Call(
+            caller,
+            Kind.LONG,
+            slot,
+            isAtTarget ? target : null,
+            true,
+            OwnedBytes.wrap(command),
+            1,
+            answer),
         topology,
         false);
   }
@@ -337,14 +425,24 @@ public final class ScatterGather {
     return position * Slots.COUNT + slotOf(clusterCursor);
   }
 
+  private static long markOf(long clusterCursor) {
+    return (clusterCursor - CURSOR_BASE) / Slots.COUNT % MARKS;
+  }
+
   private static int slotOf(long cursor) {
     return (int) cursor & Slots.COUNT - 1;
   }
 
-  /** Returns the first slot after the given one that has a different owner. */
+  /**
+   * Returns the first slot after the given one that has a different owner. A slot that moves key by
+   * key is a range of its own.
+   */
   private static int endOfRange(Topology topology, int slot) {
     int end = slot + 1;
-    while (end < Slots.COUNT && topology.owner(end) == topology.owner(slot)) {
+    while (end < Slots.COUNT
+        && topology.owner(end) == topology.owner(slot)
+        && (topology.moves().isEmpty()
+            || (topology.target(slot) == null && topology.target(end) == null))) {
       end++;
     }
     return end;
@@ -353,8 +451,10 @@ public final class ScatterGather {
   /**
    * Rewrites a node's SCAN reply: substitutes the cluster-wide cursor, and keeps only keys in slots
    * below {@code endSlot}.
+   *
+   * @param afterRange the cursor to return once the node has reached that slot
    */
-  private static OwnedBytes continued(OwnedBytes reply, long mark, int endSlot) {
+  private static OwnedBytes continued(OwnedBytes reply, long mark, int endSlot, long afterRange) {
     int digits = afterLine(reply, afterLine(reply, 0));
     int list = afterLine(reply, digits);
     long next = Bytes.parseLong(reply.array(), digits, list - 2 - digits);
@@ -370,8 +470,7 @@ public final class ScatterGather {
         count++;
       }
     }
-    long cursor =
-        next != 0 && slotOf(next) < endSlot ? clusterCursor(next, mark) : endSlot % Slots.COUNT;
+    long cursor = next != 0 && slotOf(next) < endSlot ? clusterCursor(next, mark) : afterRange;
     return page(cursor, count, List.of(new Range(reply, first, end)));
   }
 

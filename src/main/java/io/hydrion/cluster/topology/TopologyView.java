@@ -39,7 +39,7 @@ public final class TopologyView {
       covered += node.hasFailed() ? 0 : count;
       others += node.id().equals(id) ? 0 : count;
     }
-    hasAllSlots = others == 0;
+    hasAllSlots = others == 0 && topology.moves().isEmpty();
     isUp =
         (self != null || hasLeft)
             && covered > 0
@@ -92,7 +92,7 @@ public final class TopologyView {
     return !lost.isEmpty();
   }
 
-  /** Whether no other node has slots. */
+  /** Whether no other node has slots, or is importing one key by key. */
   public boolean hasAllSlots() {
     return hasAllSlots;
   }

@@ -75,7 +75,6 @@ public final class FunctionCommands {
             .summary("Manages function libraries.")
             .container();
     changes(command, "DELETE", 3, 0, "library-name")
-        .scatter(Target.SCRIPT_NODES, Merge.FIRST)
         .summary("Deletes a library.")
         .run(this::delete);
     command
@@ -85,7 +84,6 @@ public final class FunctionCommands {
         .summary("Serializes all libraries in a form that FUNCTION RESTORE accepts.")
         .run((request, out) -> out.bulk(FunctionDump.of(functions().codes())));
     changes(command, "FLUSH", -2, 0, "[ASYNC | SYNC]")
-        .scatter(Target.SCRIPT_NODES, Merge.FIRST)
         .summary("Deletes all libraries.")
         .run(this::flush);
     command.help("7.0.0").run(Help::subcommands);
@@ -104,7 +102,6 @@ public final class FunctionCommands {
         .summary("Lists libraries and their functions.")
         .run(this::list);
     changes(command, "LOAD", -3, DENYOOM, "[REPLACE] function-code")
-        .scatter(Target.SCRIPT_NODES, Merge.FIRST)
         .summary("Loads a library.")
         .run(this::load);
     changes(command, "RESTORE", -3, DENYOOM, "serialized-value [FLUSH | APPEND | REPLACE]")
@@ -128,6 +125,7 @@ public final class FunctionCommands {
         .databases(new DatabaseSpec.All())
         .audit(AuditPolicy.COMMAND)
         .tips("request_policy:all_shards", "response_policy:all_succeeded")
+        .scatter(Target.SCRIPT_NODES, Merge.FIRST)
         .complexity("O(N), N = functions");
   }
 

@@ -2,6 +2,7 @@ package io.hydrion.util.text;
 
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.Slots;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
@@ -219,5 +220,23 @@ public final class Glob {
   /** Whether the whole text matches a glob pattern, comparing their UTF-8 bytes. */
   public static boolean matches(String pattern, String text) {
     return matches(Bytes.utf8(pattern), Bytes.utf8(text));
+  }
+
+  /** Whether a byte of a pattern stands for something other than itself. */
+  public static boolean isSpecial(byte c) {
+    return c == '*' || c == '?' || c == '[' || c == '\\';
+  }
+
+  /** The slot of all keys that match a pattern, or -1 if it has no literal hash tag. */
+  public static int slotOfTag(byte[] pattern, int offset, int length) {
+    int open = -1;
+    for (int i = offset; i < offset + length && !isSpecial(pattern[i]); i++) {
+      if (pattern[i] == '{' && open < 0) {
+        open = i;
+      } else if (pattern[i] == '}' && open >= 0) {
+        return i == open + 1 ? -1 : Slots.of(pattern, open, i + 1 - open);
+      }
+    }
+    return -1;
   }
 }
