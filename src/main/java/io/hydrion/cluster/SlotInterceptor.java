@@ -263,7 +263,9 @@ final class SlotInterceptor extends ClusterInterceptor {
     if (!ScatterGather.needsAllShards(request) || view.hasAllSlots()) {
       return false;
     }
-    int pattern = request.command().name().equals("keys") ? 1 : 0;
+    // Of the reads that have no cursor, only KEYS has an argument.
+    int pattern =
+        request.argc() == 2 && !request.isWrite() && !ScatterGather.isScan(request) ? 1 : 0;
     for (int i = 2; i + 1 < request.argc(); i += 2) {
       pattern = request.is(i, "match") ? i + 1 : pattern;
     }
