@@ -20,8 +20,8 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The function libraries that FCALL runs. A thread that changes them or runs a function holds the
- * exclusive permit for undeclared keys; other threads only read. Thread-safe.
+ * The function libraries that FCALL runs. A thread that changes or lists them, or runs a function,
+ * holds the exclusive permit for undeclared keys; other threads only read. Thread-safe.
  */
 public final class Functions {
   /*

@@ -36,6 +36,9 @@ public final class FunctionCommands {
    */
   private static final int CHANGES_LIBRARIES = WRITE | NOSCRIPT | UNDECLARED_KEYS;
 
+  /** The flags of commands that read the libraries, and so wait until a change is complete. */
+  private static final int READS_LIBRARIES = NOSCRIPT | UNDECLARED_KEYS;
+
   private final Scripts scripts;
 
   public FunctionCommands(Scripts scripts) {
@@ -78,7 +81,7 @@ public final class FunctionCommands {
         .summary("Deletes a library.")
         .run(this::delete);
     command
-        .sub("DUMP", 2, "7.0.0", NOSCRIPT)
+        .sub("DUMP", 2, "7.0.0", READS_LIBRARIES)
         .trait(CommandTrait.READS_FUNCTIONS)
         .complexity("O(N), N = libraries")
         .summary("Serializes all libraries in a form that FUNCTION RESTORE accepts.")
@@ -95,7 +98,7 @@ public final class FunctionCommands {
         .summary("Stops the running function.")
         .run((request, out) -> functions().kill(request, out));
     command
-        .sub("LIST", -2, "7.0.0", NOSCRIPT, "[LIBRARYNAME library-name-pattern] [WITHCODE]")
+        .sub("LIST", -2, "7.0.0", READS_LIBRARIES, "[LIBRARYNAME library-name-pattern] [WITHCODE]")
         .tips("nondeterministic_output_order")
         .trait(CommandTrait.READS_FUNCTIONS)
         .complexity("O(N), N = functions")

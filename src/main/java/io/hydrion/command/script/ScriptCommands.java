@@ -82,7 +82,8 @@ public final class ScriptCommands {
         .summary("Checks which scripts are cached.")
         .run(this::exists);
     command
-        .sub("FLUSH", -2, "2.6.0", NOSCRIPT, "[ASYNC | SYNC]")
+        // The locks keep a transaction from losing a script between two of its commands.
+        .sub("FLUSH", -2, "2.6.0", NOSCRIPT | ALL_SHARDS | UNDECLARED_KEYS, "[ASYNC | SYNC]")
         .history("6.2.0", "Added the modifiers `ASYNC` and `SYNC`.")
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
         .scatter(Target.SCRIPT_NODES, Merge.FIRST)
