@@ -312,10 +312,13 @@ public final class EventGrpc implements Routes {
 
       @Override
       void end(@Nullable Throwable failure) {
-        if (failure == null) {
-          call.end();
-        } else {
+        if (failure != null) {
           call.fail(failure);
+        } else if (isLive) {
+          // A client would take the status OK to mean that it need not subscribe again.
+          call.fail(new HttpException(503, "the event store is closed"));
+        } else {
+          call.end();
         }
       }
     };

@@ -1,5 +1,6 @@
 package io.hydrion.module.event.store;
 
+import io.hydrion.module.event.AppendException;
 import io.hydrion.module.event.Event;
 import io.hydrion.module.event.Selection;
 import io.hydrion.module.event.segment.Digest;
@@ -192,6 +193,10 @@ final class EventFeed implements Flow.Subscription, Subscriptions.Listener {
         throw new IllegalArgumentException("a subscriber must request more than 0 events");
       }
       if (isClosed) {
+        if (!isLive) {
+          // Completing would make the events so far look like all of them.
+          throw new AppendException(AppendException.Reason.CLOSED, "the event store is closed", -1);
+        }
         end();
         subscriber.onComplete();
         return;

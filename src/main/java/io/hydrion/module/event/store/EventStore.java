@@ -454,7 +454,7 @@ public final class EventStore implements Closeable {
 
   /**
    * Publishes events at the subscriber's pace until it reaches the end, which is not fixed in
-   * advance.
+   * advance. Fails if the store is closed before that.
    */
   public Flow.Publisher<Event> publish(Selection which) {
     return events(which, false);

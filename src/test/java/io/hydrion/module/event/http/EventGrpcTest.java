@@ -13,6 +13,7 @@ import io.hydrion.module.event.proto.EventMessages;
 import io.hydrion.module.event.proto.Proto;
 import io.hydrion.module.event.segment.EventRecord;
 import io.hydrion.server.http.HttpServerFixture;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestPorts;
 import io.hydrion.util.Bytes;
 import io.vertx.core.Future;
@@ -25,8 +26,11 @@ import io.vertx.grpc.client.GrpcClientRequest;
 import io.vertx.grpc.client.GrpcClientResponse;
 import io.vertx.grpc.common.GrpcMessageDecoder;
 import io.vertx.grpc.common.GrpcMessageEncoder;
+import io.vertx.grpc.common.GrpcStatus;
 import io.vertx.grpc.common.ServiceMethod;
 import io.vertx.grpc.common.ServiceName;
+import java.io.IOException;
+import java.net.Socket;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
@@ -83,8 +87,13 @@ class EventGrpcTest {
   }
 
   private Future<GrpcClientRequest<DynamicMessage, DynamicMessage>> open(String name) {
+    return open(client, name);
+  }
+
+  private Future<GrpcClientRequest<DynamicMessage, DynamicMessage>> open(
+      GrpcClient connection, String name) {
     MethodDescriptor method = service.findMethodByName(name);
-    return client.request(
+    return connection.request(
         server(),
         ServiceMethod.client(
             ServiceName.create(service.getFullName()),
@@ -352,6 +361,37 @@ class EventGrpcTest {
       append("a", "1");
     }
     Awaitility.await().until(() -> http.info("connected_clients") < clients + 10);
+  }
+
+  @Test
+  @Integration
+  void grpc_readsAndSubscriptions_failWhenAFullSyncReplacesTheEvents() throws IOException {
+    for (int i = 0; i < 40; i++) {
+      http.server.client().call("EVENT.APPEND", "a", "x".repeat(500_000));
+    }
+    var subscription = await(begin(event -> {}, "SubscribeToStream", "stream_id", "b"));
+    GrpcClient other = GrpcClient.client(vertx, new GrpcClientOptions().setMaxMessageSize(4 << 20));
+    Descriptor input = service.findMethodByName("ReadAll").getInputType();
+    var read =
+        await(
+            open(other, "ReadAll")
+                .compose(request -> request.send(message(input)))
+                .map(response -> response.handler(event -> {}).pause()));
+    try (HttpServerFixture primary = new HttpServerFixture("repl-diskless-sync-delay", "0");
+        Socket plain = http.getWithoutReading("/streams/a", 1)) {
+      assertThat(plain.getInputStream().readNBytes(12)).asString().isEqualTo("HTTP/1.1 200");
+      primary.server.client().call("EVENT.APPEND", "c", "1");
+      http.server.client().call("REPLICAOF", "127.0.0.1", Integer.toString(primary.server.port()));
+      await(subscription.end().otherwiseEmpty());
+      read.resume();
+      await(read.end().otherwiseEmpty());
+      // Over HTTP/1.1, the connection closes without the last chunk.
+      assertThat(Bytes.string(plain.getInputStream().readAllBytes()).endsWith("\r\n0\r\n\r\n"))
+          .isFalse();
+    }
+    assertThat(read.status()).isEqualTo(GrpcStatus.UNAVAILABLE);
+    assertThat(subscription.status()).isEqualTo(GrpcStatus.UNAVAILABLE);
+    await(other.close());
   }
 
   @Test

@@ -267,6 +267,17 @@ class EventStoreTest {
   }
 
   @Test
+  void publish_fails_whenTheStoreIsClosedBeforeTheEnd() throws IOException {
+    test.append("a", "1");
+    test.append("a", "2");
+    Listener listener = new Listener(1);
+    test.store.publish(Selection.stream("a", 0)).subscribe(listener);
+    test.store.close();
+    assertThat(listener.isComplete).isFalse();
+    assertThat(listener.error).hasMessage("the event store is closed");
+  }
+
+  @Test
   void subscribe_askingForNothing_isAnError() {
     Listener listener = new Listener(0);
     test.store.subscribe(Selection.all(0)).subscribe(listener);
