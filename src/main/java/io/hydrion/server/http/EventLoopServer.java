@@ -26,6 +26,12 @@ final class EventLoopServer extends VerticleBase {
   private static final int STREAMS_MAX = 100;
 
   /**
+   * How many requests an HTTP/2 client may cancel in a second before its connection is closed as a
+   * flood. Cancelling is the normal way to end a gRPC subscription, or to stop reading early.
+   */
+  private static final int RESETS_PER_SECOND = 10_000;
+
+  /**
    * The HTTP/2 flow-control window: how many unread bytes a client may send. Each HTTP/2 stream
    * starts with 64 KB.
    */
@@ -79,6 +85,8 @@ final class EventLoopServer extends VerticleBase {
             .setHandle100ContinueAutomatically(true)
             .setInitialSettings(new Http2Settings().setMaxConcurrentStreams(STREAMS_MAX))
             .setHttp2ConnectionWindowSize(WINDOW)
+            .setHttp2RstFloodMaxRstFramePerWindow(RESETS_PER_SECOND)
+            .setHttp2RstFloodWindowDuration(1)
             .setPerFrameWebSocketCompressionSupported(false)
             .setPerMessageWebSocketCompressionSupported(false)
             .setTcpKeepAlive(true)

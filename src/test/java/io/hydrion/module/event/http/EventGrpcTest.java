@@ -365,6 +365,22 @@ class EventGrpcTest {
 
   @Test
   @Integration
+  void grpc_manyCancelledCalls_leaveTheOtherCallsOfTheConnectionAlone() {
+    BlockingQueue<Object> events = new LinkedBlockingQueue<>();
+    var subscription = await(begin(events::add, "SubscribeToAll"));
+    Descriptor input = service.findMethodByName("SubscribeToAll").getInputType();
+    for (int i = 0; i < 300; i++) {
+      var request = await(open("SubscribeToAll"));
+      await(request.send(message(input)));
+      request.cancel();
+    }
+    append("a", "1");
+    Awaitility.await().until(() -> !events.isEmpty() || subscription.end().isComplete());
+    assertThat(events).hasSize(1);
+  }
+
+  @Test
+  @Integration
   void grpc_readsAndSubscriptions_failWhenAFullSyncReplacesTheEvents() throws IOException {
     for (int i = 0; i < 40; i++) {
       http.server.client().call("EVENT.APPEND", "a", "x".repeat(500_000));
