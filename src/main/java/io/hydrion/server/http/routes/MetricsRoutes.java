@@ -8,6 +8,8 @@ import io.hydrion.execution.metrics.Metric;
 import io.hydrion.execution.metrics.MetricSink;
 import io.hydrion.execution.metrics.StoreReport;
 import io.hydrion.protocol.RespReader;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.WordArguments;
 import io.hydrion.security.acl.User;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.HttpErrors;
@@ -43,19 +45,43 @@ public final class MetricsRoutes implements Routes {
 
   private void metrics(RoutingContext context) {
     Exchange exchange = Exchange.begin(context, gateway);
+    // Request a short INFO section only to check that the user may run INFO.
+    OutputBuffer commands = new OutputBuffer(256).command("INFO", "modules");
+    boolean hasLength = addIfAllowed(commands, exchange.user(), "slowlog", "len");
+    boolean hasSlowest = addIfAllowed(commands, exchange.user(), "slowlog", "get", "1");
+    boolean hasSpikes = addIfAllowed(commands, exchange.user(), "latency", "latest");
     exchange.run(
-        new OutputBuffer(256)
-            // Request a short INFO section only to check that the user may run INFO.
-            .command("INFO", "modules")
-            .command("SLOWLOG", "LEN")
-            .command("SLOWLOG", "GET", "1")
-            .command("LATENCY", "LATEST"),
-        replies -> exchange.respond(200, TYPE, Buffer.buffer(text(exchange.user(), replies))));
+        commands,
+        replies -> {
+          RespReader reader = replies.reader();
+          PrometheusText out = ofInfo(exchange.user(), reader.next());
+          if (hasLength && reader.next() instanceof Long length) {
+            out.sample(Metric.SLOWLOG_LENGTH, length.toString());
+          }
+          if (hasSlowest && reader.next() instanceof List<?> slowest && !slowest.isEmpty()) {
+            addSlowCommand((List<?>) slowest.getFirst(), out);
+          }
+          if (hasSpikes && reader.next() instanceof List<?> spikes) {
+            spikes.forEach(spike -> addSpike((List<?>) spike, out));
+          }
+          exchange.respond(200, TYPE, Buffer.buffer(out.toString()));
+        });
   }
 
-  private String text(User user, OutputBuffer replies) {
-    RespReader reader = replies.reader();
-    Object reply = reader.next();
+  /**
+   * Adds a subcommand unless the user may not run it, so that a scrape is not logged as a denial.
+   */
+  private boolean addIfAllowed(OutputBuffer commands, User user, String... words) {
+    CommandSpec command =
+        gateway.backend().context().commands().findByOriginalName(words[0] + "|" + words[1]);
+    if (command == null || user.check(command, new WordArguments(List.of(words)), 0) != null) {
+      return false;
+    }
+    commands.command(words);
+    return true;
+  }
+
+  private PrometheusText ofInfo(User user, @Nullable Object reply) {
     if (!(reply instanceof byte[])) {
       String why = reply instanceof RespReader.ReplyError error ? error.message() : "ERR no INFO";
       throw new HttpException(HttpErrors.status(why), why);
@@ -65,19 +91,10 @@ public final class MetricsRoutes implements Routes {
     out.sample(Metric.START_TIME_SECONDS, Long.toString(gateway.backend().startMillis() / 1000));
     source.accept(user, out);
     StoreReport.sample(gateway.backend().context().keyspace().stores(), user::maySee, out);
-    if (reader.next() instanceof Long length) {
-      out.sample(Metric.SLOWLOG_LENGTH, length.toString());
-    }
-    if (reader.next() instanceof List<?> slowest && !slowest.isEmpty()) {
-      addSlowCommand((List<?>) slowest.getFirst(), out);
-    }
-    if (reader.next() instanceof List<?> spikes) {
-      spikes.forEach(spike -> addSpike((List<?>) spike, out));
-    }
     Settings settings = gateway.backend().settings();
     out.sample(Metric.CONFIG_MAXCLIENTS, Integer.toString(settings.get(MAXCLIENTS)));
     out.sample(Metric.CONFIG_MAXMEMORY, Long.toUnsignedString(settings.get(MAXMEMORY)));
-    return out.toString();
+    return out;
   }
 
   /**

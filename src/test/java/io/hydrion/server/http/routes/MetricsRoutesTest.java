@@ -46,6 +46,18 @@ class MetricsRoutesTest {
           "redis_up 1\n");
 
   @Test
+  void metrics_ofAUserWithOnlyInfo_causeNoDenials() {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      http.server.client().call("ACL", "SETUSER", "m", "on", ">p", "+info");
+      // Base64 for the credentials m:p.
+      assertThat(http.get("/metrics", "authorization", "Basic bTpw"))
+          .contains("redis_up 1")
+          .doesNotContain("redis_slowlog_length");
+      assertThat(http.info("acl_access_denied_cmd")).isZero();
+    }
+  }
+
+  @Test
   void metrics_areThoseOfInfo() {
     try (HttpServerFixture http = new HttpServerFixture("slowlog-log-slower-than", "0")) {
       for (String path : List.of("/set/a/1", "/set/b/1/EX/100", "/get/a", "/get/none", "/nosuch")) {
