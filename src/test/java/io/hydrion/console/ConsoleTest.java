@@ -442,8 +442,18 @@ class ConsoleTest extends ConsoleFixture {
     browser.type("Command", "set a\u3000b \"\\b\"" + Keys.ENTER);
     eventually(() -> assertThat(call("INFO", "keyspace")).contains("db3:keys=1"));
 
+    for (String name : List.of("primaryauth", "cluster-secret-alternate")) {
+      browser.type("Command", "config set " + name + " not-for-screens" + Keys.ENTER);
+      browser.sees(name + " (hidden)");
+    }
+
     browser.type("Command", "flushall" + Keys.ENTER);
     browser.sees("Run FLUSHALL?");
+    browser.confirm("Cancel");
+    browser.click("Keys");
+    browser.click("Workbench");
+    browser.type("Command", "\"flushdb\"" + Keys.ENTER);
+    browser.sees("Run FLUSHDB?");
     browser.confirm("Cancel");
     assertThat(call("DBSIZE")).isEqualTo("1");
   }
@@ -565,6 +575,8 @@ class ConsoleTest extends ConsoleFixture {
     browser.sees("mallory");
     browser.click("Settings");
     browser.sees("masterauth\t(hidden)\truntime", "http-max-body-size\t67108864");
+    browser.type("Filter", "cluster-secret");
+    browser.sees("cluster-secret\t(hidden)", "cluster-secret-alternate\t(hidden)");
     browser.type("Filter", "slowlog-max-len");
     browser.clickInRow("slowlog-max-len", "Change");
     browser.type("Value", "77");

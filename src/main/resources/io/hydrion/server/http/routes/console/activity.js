@@ -6,7 +6,7 @@ import {count, dateTime, duration, nanos, size} from './format.js';
 import {useLoad, useState} from './hooks.js';
 import {Badge, Card, Empty, html, IconButton, Loaded, Page, Table, Tabs} from './ui.js';
 
-const SECRET = /pass$|secret$|masterauth/;
+const SECRET = /pass$|secret|masterauth/;
 
 const text = (title, field, kind) => ({title, kind, by: row => row[field], cell: row => preview(row[field] ?? '')});
 const figure = (title, value, format) => ({title, kind: 'number', by: value, cell: row => format(value(row))});

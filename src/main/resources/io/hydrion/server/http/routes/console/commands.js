@@ -15,7 +15,7 @@ const SUGGESTIONS_MAX = 8;
 const REPORTS = ['INFO', 'CLIENT', 'CLUSTER', 'DEBUG', 'LATENCY', 'LOLWUT', 'MEMORY', 'TABLE.EXPLAIN'];
 
 /** A word after which a line may have a password, and the rest of that line. */
-const SECRET = /((?:^|\s)["']?(?:auth2?|setuser|requirepass|masterauth|\S+-pass|cluster-secret)["']?[ \t]).+/gi;
+const SECRET = /((?:^|\s)["']?(?:auth2?|setuser|requirepass|masterauth|primaryauth|\S+-pass|cluster-secret[a-z-]*)["']?[ \t]).+/gi;
 
 const WORD = /"((?:\\.|[^"\\])*)"(?=[ \t]|$)|'((?:\\'|[^'])*)'(?=[ \t]|$)|[^ \t]+/g;
 const ESCAPES = {n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07'};
@@ -154,7 +154,7 @@ export function Commands({store}) {
     setRunning(null);
   };
   const submit = () => {
-    const drastic = /^\s*(FLUSHALL|FLUSHDB|SHUTDOWN|STORE\.DROP)\b/im.exec(input)?.[1].toUpperCase();
+    const drastic = /^\s*["']?(FLUSHALL|FLUSHDB|SHUTDOWN|STORE\.DROP)\b/im.exec(input)?.[1].toUpperCase();
     if (drastic) {
       ask({title: `Run ${drastic}?`, text: `It cannot be undone. The run begins in the store ${store || 'default'}.`, confirm: 'Run it', isDanger: true, action: () => void run()});
     } else if (input.trim() && !running) {
