@@ -24,11 +24,11 @@ class ExpiryPolicy implements EvictionPolicy {
 
   @Override
   public long idleSeconds(int bits, long now) {
-    return RedisPolicy.second(now) - bits & BITS_MASK;
+    return RedisPolicy.idle(bits, now);
   }
 
   @Override
   public int restored(long idleSeconds, int frequency, long now) {
-    return RedisPolicy.second(now - 1000L * Math.clamp(idleSeconds, 0, BITS_MASK));
+    return RedisPolicy.idleSince(idleSeconds, now);
   }
 }

@@ -2,6 +2,7 @@ package io.hydrion.store.policy;
 
 import io.hydrion.config.value.MaxmemoryPolicy;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Redis's eviction policies, as described in "Using Redis as an LRU cache". For LFU, a key's access
@@ -13,10 +14,14 @@ public final class RedisPolicy implements EvictionPolicy {
   private static final int COUNTER_MAX = 255;
 
   /**
-   * The tolerance for access times slightly in the future, set by another thread. Without it they
-   * would wrap around on the 24-bit clock and look 194 days old.
+   * The tolerance for access times in the future: a command, snapshot or query reads the clock
+   * once, while other threads go on using keys. Without it, those times would wrap around and look
+   * months old.
    */
-  private static final long CLOCK_SKEW_MILLIS = 60_000;
+  private static final long CLOCK_SKEW_MILLIS = TimeUnit.DAYS.toMillis(1);
+
+  /** A restored key is at most this old, a few days less than the 24-bit clock can tell. */
+  private static final long IDLE_SECONDS_MAX = TimeUnit.DAYS.toSeconds(190);
 
   private final MaxmemoryPolicy kind;
   private final boolean lfu;
@@ -47,6 +52,16 @@ public final class RedisPolicy implements EvictionPolicy {
    */
   static long age(int bits, long now) {
     return second(now + CLOCK_SKEW_MILLIS) - bits & BITS_MASK;
+  }
+
+  /** The seconds elapsed since an LRU timestamp, or 0 if it is in the future. */
+  static long idle(int bits, long now) {
+    return Math.max(0, age(bits, now) - CLOCK_SKEW_MILLIS / 1000);
+  }
+
+  /** The LRU timestamp of a key that has been idle for this long. */
+  static int idleSince(long idleSeconds, long now) {
+    return second(now - 1000L * Math.clamp(idleSeconds, 0, IDLE_SECONDS_MAX));
   }
 
   private static int minute(long now) {
@@ -104,7 +119,7 @@ public final class RedisPolicy implements EvictionPolicy {
 
   @Override
   public long idleSeconds(int bits, long now) {
-    return lfu ? -1 : second(now) - bits & BITS_MASK;
+    return lfu ? -1 : idle(bits, now);
   }
 
   @Override
@@ -112,7 +127,8 @@ public final class RedisPolicy implements EvictionPolicy {
     if (!lfu) {
       return -1;
     }
-    int elapsed = minute(now) - (bits >>> 8) & 0xffff;
+    int age = minute(now + CLOCK_SKEW_MILLIS) - (bits >>> 8) & 0xffff;
+    long elapsed = Math.max(0, age - CLOCK_SKEW_MILLIS / 60_000);
     long periods = decayMinutes == 0 ? 0 : elapsed / decayMinutes;
     return (int) Math.max(0, (bits & COUNTER_MAX) - periods);
   }
@@ -121,6 +137,6 @@ public final class RedisPolicy implements EvictionPolicy {
   public int restored(long idleSeconds, int frequency, long now) {
     return lfu
         ? minute(now) << 8 | (frequency < 0 ? INITIAL_COUNTER : frequency)
-        : second(now - 1000L * Math.clamp(idleSeconds, 0, BITS_MASK));
+        : idleSince(idleSeconds, now);
   }
 }

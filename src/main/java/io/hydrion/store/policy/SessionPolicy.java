@@ -22,7 +22,7 @@ final class SessionPolicy extends ExpiryPolicy {
   @Override
   public long score(Key key, long now) {
     long age = RedisPolicy.age(key.bits(), now);
-    long idle = age - RedisPolicy.age(RedisPolicy.second(now), now);
+    long idle = RedisPolicy.idle(key.bits(), now);
     if (idle > idleSeconds) {
       return Long.MAX_VALUE / 2 + age;
     }
