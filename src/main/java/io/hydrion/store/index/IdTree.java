@@ -24,9 +24,10 @@ public final class IdTree {
    * entry's ID is at or below all IDs of its child, and above all IDs of the previous children;
    * that of the first entry is undefined.
    *
-   * A full node is split in half, except when an entry is added at its end: then the new node
-   * starts with that entry, so that ascending IDs leave full nodes. Two neighbors are merged when
-   * both fit into half a node. Only a leaf that is the root can have a capacity below NODE_MAX.
+   * A full node is split in half, except when the new ID is the highest of all: then the new
+   * node starts with that entry, so that ascending IDs leave full nodes. Two neighbors are merged
+   * when both fit into half a node. Only a leaf that is the root can have a capacity below
+   * NODE_MAX.
    */
   public static final int HEAD_BYTES = 16;
 
@@ -404,6 +405,11 @@ public final class IdTree {
     while (full <= height && count(nodes[full]) == NODE_MAX) {
       full++;
     }
+    boolean isHighest = slots[0] == NODE_MAX;
+    for (int level = 1; level <= height; level++) {
+      isHighest &= slots[level] == count(nodes[level]) - 1;
+    }
+    int kept = isHighest ? NODE_MAX : NODE_MAX / 2;
     int[] fresh = allocateLevels(full > height ? full + 1 : full);
     long ms = newMs;
     long seq = newSeq;
@@ -412,11 +418,10 @@ public final class IdTree {
     for (int level = 0; level < full; level++) {
       int left = nodes[level];
       int right = fresh[level];
-      int kept = slot == NODE_MAX ? NODE_MAX : NODE_MAX / 2;
       copyEntries(left, kept, right, 0, NODE_MAX - kept, level);
       setCount(left, kept);
       setCount(right, NODE_MAX - kept);
-      boolean goesRight = slot > kept || kept == NODE_MAX;
+      boolean goesRight = slot > kept || isHighest;
       int into = goesRight ? right : left;
       int at = goesRight ? slot - kept : slot;
       open(into, level, at, ms, seq);

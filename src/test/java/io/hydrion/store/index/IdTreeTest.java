@@ -66,6 +66,18 @@ class IdTreeTest {
   }
 
   @Test
+  void descendingIdsBehindAFullLeaf_shareLeaves() {
+    for (int i = 0; i < 64; i++) {
+      tree.insert(0, i);
+    }
+    for (int i = 5000; i >= 64; i--) {
+      tree.insert(0, i);
+    }
+    assertThat(tree.isSound()).isTrue();
+    assertThat(parts.bytes()).isLessThan(3 * 28 * tree.size());
+  }
+
+  @Test
   void tree_matchesAJavaTree() {
     for (int round = 0; round < TestEffort.times(10); round++) {
       int kind = random.nextInt(4);
