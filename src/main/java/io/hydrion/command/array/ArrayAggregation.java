@@ -67,6 +67,9 @@ public final class ArrayAggregation {
 
   private @Nullable LongDouble number;
 
+  /** Whether a sum includes both infinities. */
+  private boolean isUndefined;
+
   private ArrayAggregation(Request request) {
     this.request = request;
   }
@@ -90,6 +93,8 @@ public final class ArrayAggregation {
       out.nil();
     } else if (operation.isBitwise()) {
       out.integer(integer);
+    } else if (isUndefined) {
+      out.bulk("nan");
     } else {
       out.bulk((number == null ? LongDouble.of(integer) : number).toGeneral());
     }
@@ -166,6 +171,11 @@ public final class ArrayAggregation {
   }
 
   private void combine(LongDouble before, LongDouble value) {
+    isUndefined |=
+        operation == Operation.SUM
+            && !before.finite()
+            && !value.finite()
+            && before.negative() != value.negative();
     number =
         switch (operation) {
           case MIN -> before.isAbove(value) ? value : before;

@@ -47,6 +47,9 @@ public final class ArraySearch {
    */
   private static final long COMPARED_MAX = 10_000_000;
 
+  private static final String TOO_COSTLY =
+      "ERR the pattern is too costly for a string of this length";
+
   private static final int BYTES_PER_STEP = 8;
 
   /** One ARGREP predicate on an element's bytes. */
@@ -75,7 +78,12 @@ public final class ArraySearch {
       throw new CommandError(error);
     }
     ArrayValue array = request.values().array(request.readKey(1));
-    LongArrayList found = find(array);
+    LongArrayList found;
+    try {
+      found = find(array);
+    } catch (RegexException e) {
+      throw new CommandError("ERR " + e.getMessage());
+    }
     out.array(found.size());
     for (int i = 0; i < found.size(); i++) {
       long index = found.getLong(i);
@@ -174,7 +182,7 @@ public final class ArraySearch {
     } else if (request.is(kind, "match")) {
       return timed(n, (a, off, len) -> isIn(a, off, len, wanted));
     } else if (request.is(kind, "glob")) {
-      return timed(n, (a, off, len) -> Glob.matches(wanted, 0, n, a, off, len, ignoresCase));
+      return timed(n, (a, off, len) -> matchesGlob(a, off, len, wanted));
     } else if (n == 0) {
       throw new RegexException("regular expression is empty");
     }
@@ -218,6 +226,14 @@ public final class ArraySearch {
     return i;
   }
 
+  private boolean matchesGlob(ByteBuffer a, int off, int len, byte[] pattern) {
+    Glob.Outcome outcome = Glob.match(pattern, 0, pattern.length, a, off, len, ignoresCase);
+    if (outcome == Glob.Outcome.TOO_COSTLY) {
+      throw new CommandError(TOO_COSTLY);
+    }
+    return outcome == Glob.Outcome.MATCH;
+  }
+
   private boolean isIn(ByteBuffer a, int off, int len, byte[] wanted) {
     if (wanted.length == 0) {
       return true;
@@ -225,13 +241,16 @@ public final class ArraySearch {
     int first = Bytes.lower(wanted[0]);
     int end = off + len - wanted.length;
     long compared = 0;
-    for (int at = off; at <= end && compared <= COMPARED_MAX; at++) {
+    for (int at = off; at <= end; at++) {
       if (Bytes.lower(a.get(at)) == first) {
         int same = common(a, at, wanted);
         if (same == wanted.length) {
           return true;
         }
         compared += same;
+        if (compared > COMPARED_MAX) {
+          throw new CommandError(TOO_COSTLY);
+        }
       }
     }
     return false;

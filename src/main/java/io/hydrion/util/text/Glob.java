@@ -26,9 +26,17 @@ public final class Glob {
 
   /**
    * The work limit for one glob match, roughly in pattern bytes examined, which takes about ten
-   * milliseconds. Beyond it, the text is reported as not matching.
+   * milliseconds. Beyond it, {@link #matches} reports the text as not matching.
    */
   private static final long STEPS_MAX = 10_000_000;
+
+  /** The result of {@link #match}. */
+  public enum Outcome {
+    MATCH,
+    MISMATCH,
+    /** The work limit was reached before the answer was known. */
+    TOO_COSTLY
+  }
 
   private Glob() {}
 
@@ -43,15 +51,16 @@ public final class Glob {
       ByteBuffer text,
       int offset,
       int length) {
-    return matches(pattern, patternOffset, patternLength, text, offset, length, false);
+    return match(pattern, patternOffset, patternLength, text, offset, length, false)
+        == Outcome.MATCH;
   }
 
   /**
-   * Whether the whole text matches a glob pattern.
+   * Matches the whole text against a glob pattern.
    *
    * @param ignoresCase whether to ignore the case of ASCII letters
    */
-  public static boolean matches(
+  public static Outcome match(
       byte[] pattern,
       int patternOffset,
       int patternLength,
@@ -64,7 +73,8 @@ public final class Glob {
     int t = offset;
     int end = offset + length;
     if (length == 0) {
-      return patternLength == 0; // in Redis, "*" does not match an empty string
+      // In Redis, "*" does not match an empty string.
+      return patternLength == 0 ? Outcome.MATCH : Outcome.MISMATCH;
     }
     int starPattern = -1;
     int starText = 0;
@@ -78,10 +88,10 @@ public final class Glob {
             p++;
           }
           if (p == patternEnd) {
-            return true;
+            return Outcome.MATCH;
           }
           if (++stars > STARS_MAX) {
-            return false;
+            return Outcome.MISMATCH;
           }
           starPattern = p;
           starText = t;
@@ -90,7 +100,7 @@ public final class Glob {
         next = matchOne(pattern, p, patternEnd, Buffers.get(text, t), ignoresCase);
         steps += Math.max(next, ~next) - p + 1;
         if (steps > STEPS_MAX) {
-          return false;
+          return Outcome.TOO_COSTLY;
         }
       }
       if (next >= 0) {
@@ -100,13 +110,13 @@ public final class Glob {
         p = starPattern;
         t = ++starText;
       } else {
-        return false;
+        return Outcome.MISMATCH;
       }
     }
     while (p < patternEnd && pattern[p] == '*') {
       p++;
     }
-    return p == patternEnd;
+    return p == patternEnd ? Outcome.MATCH : Outcome.MISMATCH;
   }
 
   /**

@@ -162,11 +162,11 @@ interface PathCondition {
       }
       byte[] text = JsonStrings.content(left, budget);
       budget.spend(compiled.size());
-      boolean matches = compiled.isIn(text, 0, text.length, steps -> budget.spend(2 * steps));
-      if (!matches && compiled.steps() > Regex.STEPS_MAX) {
-        throw new JsonException("the regular expression is too costly for a string of this length");
+      try {
+        return compiled.isIn(text, 0, text.length, steps -> budget.spend(2 * steps));
+      } catch (RegexException e) {
+        throw new JsonException(String.valueOf(e.getMessage()));
       }
-      return matches;
     }
 
     private @Nullable Regex compile(Json wanted, Budget budget) {

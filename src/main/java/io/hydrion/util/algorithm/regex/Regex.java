@@ -41,11 +41,8 @@ public final class Regex {
   static final int WORD_EDGE = 4;
   static final int NO_WORD_EDGE = 5;
 
-  /**
-   * The maximum number of NFA state visits per search, which take some tens of milliseconds. A
-   * search that needs more reports no match.
-   */
-  public static final long STEPS_MAX = 10_000_000;
+  /** The maximum number of NFA state visits per search, which take some tens of milliseconds. */
+  private static final long STEPS_MAX = 10_000_000;
 
   private static final int STEPS_PER_REPORT = 4096;
 
@@ -131,11 +128,6 @@ public final class Regex {
     return size;
   }
 
-  /** The work done by the last {@link #isIn} call, counted roughly in NFA state visits. */
-  public long steps() {
-    return steps;
-  }
-
   /** Whether a part of the text matches. */
   public boolean isIn(byte[] a, int off, int len) {
     return isIn(a, off, len, more -> {});
@@ -146,6 +138,7 @@ public final class Regex {
    *
    * @param spend receives the {@link #steps} in portions as they are done, and may throw to end the
    *     search
+   * @throws RegexException when the search takes too many steps
    */
   public boolean isIn(byte[] a, int off, int len, LongConsumer spend) {
     reportedSteps = 0;
@@ -169,8 +162,12 @@ public final class Regex {
       if ((at == off || !isAnchored) && add(0, at)) {
         return true;
       }
-      if (at == end || (isAnchored && count == 0) || steps > STEPS_MAX) {
+      if (at == end || (isAnchored && count == 0)) {
         return false;
+      }
+      if (steps > STEPS_MAX) {
+        throw new RegexException(
+            "the regular expression is too costly for a string of this length");
       }
       if (advance(at)) {
         return true;

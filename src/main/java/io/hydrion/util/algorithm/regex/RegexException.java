@@ -1,6 +1,6 @@
 package io.hydrion.util.algorithm.regex;
 
-/** A regular expression is invalid; the message says why, in the words of Redis. */
+/** A regular expression is invalid or too costly; the message says why. */
 public final class RegexException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
