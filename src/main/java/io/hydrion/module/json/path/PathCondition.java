@@ -181,10 +181,10 @@ interface PathCondition {
         text = Bytes.of("^(" + Bytes.string(text) + ")$");
       }
       try {
-        regex = Regex.compile(text, 0, text.length, false);
+        regex = Regex.compileUnicode(text);
       } catch (RegexException e) {
         if (use == Use.OPERATOR) {
-          throw new JsonException("invalid regular expression: " + e.getMessage());
+          throw new JsonException(String.valueOf(e.getMessage()));
         }
         regex = null;
       }

@@ -3,11 +3,13 @@ package io.hydrion.util.algorithm.regex;
 import io.hydrion.util.Bytes;
 import java.util.Arrays;
 import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A POSIX extended regular expression on bytes, with the additions of the TRE library that Redis
  * uses: {@code \w \d \s \b \< \x41 \Q…\E (?i)} and their like, but no back references. Tells only
- * whether a text contains a match, in time proportional to the length of the text. Not thread-safe.
+ * whether a text contains a match, in time proportional to the length of the text. {@link
+ * #compileUnicode} gives the variant for JSON. Not thread-safe.
  */
 public final class Regex {
   /*
@@ -52,6 +54,9 @@ public final class Regex {
   private final int[] second;
   private final long[][] sets;
 
+  /** For each of the {@link #sets}, its characters beyond ASCII. Null if the text is bytes. */
+  private final UnicodeSet @Nullable [] unicodeSets;
+
   /** The bytes with which a match can begin. */
   private final long[] beginnings = new long[4];
 
@@ -72,12 +77,19 @@ public final class Regex {
   private long steps;
   private long reportedSteps;
 
-  Regex(int size, byte[] operations, int[] first, int[] second, long[][] sets) {
+  Regex(
+      int size,
+      byte[] operations,
+      int[] first,
+      int[] second,
+      long[][] sets,
+      UnicodeSet @Nullable [] unicodeSets) {
     this.size = size;
     this.operations = operations;
     this.first = first;
     this.second = second;
     this.sets = sets;
+    this.unicodeSets = unicodeSets;
     states = new int[size];
     nextStates = new int[size];
     pending = new int[size + 1];
@@ -95,6 +107,8 @@ public final class Regex {
     }
     if (!needsByte || hasPositions()) {
       Arrays.fill(beginnings, -1);
+    } else if (unicodeSets != null) {
+      Arrays.fill(beginnings, 2, 4, -1);
     }
   }
 
@@ -117,7 +131,18 @@ public final class Regex {
    * @throws RegexException when it is invalid
    */
   public static Regex compile(byte[] a, int off, int len, boolean ignoresCase) {
-    return new RegexParser(a, off, len, ignoresCase).parse();
+    return new RegexParser(a, off, len, ignoresCase, false).parse();
+  }
+
+  /**
+   * Compiles an expression that matches characters, with the common syntax of the Rust library that
+   * RedisJSON uses. A backslash also escapes within brackets, and a dot does not match a newline.
+   * The pattern and all texts must be valid UTF-8.
+   *
+   * @throws RegexException when it is invalid or unsupported
+   */
+  public static Regex compileUnicode(byte[] pattern) {
+    return new RegexParser(pattern, 0, pattern.length, false, true).parse();
   }
 
   /**
@@ -155,7 +180,7 @@ public final class Regex {
     count = 0;
     Arrays.fill(addedAt, -1);
     boolean isAnchored = operations[0] == ASSERT && first[0] == TEXT_START;
-    for (int at = off; ; at++) {
+    for (int at = off; ; at += width(at)) {
       while (count == 0 && at < end && !contains(beginnings, a[at])) {
         at++;
       }
@@ -180,11 +205,12 @@ public final class Regex {
   }
 
   /**
-   * Advances the active NFA states over the byte at a text position. Returns true if an accepting
-   * state is reached.
+   * Advances the active NFA states over the character at a text position. Returns true if an
+   * accepting state is reached.
    */
   private boolean advance(int at) {
-    int c = text[at];
+    int width = width(at);
+    int c = width == 1 ? text[at] : UnicodeSet.decode(text, at);
     int[] now = states;
     int n = count;
     states = nextStates;
@@ -193,11 +219,19 @@ public final class Regex {
     steps += n + 1;
     for (int i = 0; i < n; i++) {
       int state = now[i];
-      if (contains(sets[first[state]], c) && add(state + 1, at + 1)) {
+      boolean accepts =
+          unicodeSets == null || width == 1
+              ? contains(sets[first[state]], c)
+              : unicodeSets[first[state]].contains(c);
+      if (accepts && add(state + 1, at + width)) {
         return true;
       }
     }
     return false;
+  }
+
+  private int width(int at) {
+    return unicodeSets == null ? 1 : UnicodeSet.width(text[at]);
   }
 
   /**
@@ -236,24 +270,33 @@ public final class Regex {
 
   /**
    * Whether a zero-width assertion holds at a position. As in the TRE regex library, a zero byte
-   * counts as the end of the text.
+   * counts as the end of a text of bytes, and both ends count as edges of a word.
    */
   private boolean holds(int kind, int at) {
     boolean isStart = at == start;
-    boolean isEnd = at == end || text[at] == 0;
-    boolean before = !isStart && isWord(text[at - 1]);
-    boolean after = !isEnd && isWord(text[at]);
+    boolean isEnd = at == end || (text[at] == 0 && unicodeSets == null);
+    boolean before = !isStart && isWordAt(at - 1);
+    boolean after = !isEnd && isWordAt(at);
+    boolean isEdge = before != after || ((isStart || isEnd) && unicodeSets == null);
     return switch (kind) {
       case TEXT_START -> isStart;
       case TEXT_END -> isEnd;
       case WORD_START -> !before && after;
       case WORD_END -> before && !after;
-      case WORD_EDGE -> isStart || isEnd || before != after;
-      default -> !isStart && !isEnd && before == after;
+      case WORD_EDGE -> isEdge;
+      default -> !isEdge;
     };
   }
 
-  private static boolean isWord(int c) {
-    return c == '_' || c >= '0' && c <= '9' || Bytes.lower(c) >= 'a' && Bytes.lower(c) <= 'z';
+  /** Whether the byte at a position belongs to a character of a word. */
+  private boolean isWordAt(int at) {
+    if (unicodeSets == null) {
+      return text[at] >= 0 && UnicodeSet.isWord(text[at]);
+    }
+    int lead = at;
+    while ((text[lead] & 0xc0) == 0x80) {
+      lead--;
+    }
+    return UnicodeSet.isWord(UnicodeSet.decode(text, lead));
   }
 }

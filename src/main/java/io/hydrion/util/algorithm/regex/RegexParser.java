@@ -29,8 +29,11 @@ final class RegexParser {
 
   private sealed interface Node {}
 
-  /** Matches one byte from a set, which is a 256-bit bitmap indexed by byte value. */
-  private record OneOf(long[] set) implements Node {}
+  /**
+   * Matches one character. The set is a 256-bit bitmap indexed by byte value; in UTF-8, {@code
+   * wide} decides about the characters beyond ASCII.
+   */
+  private record OneOf(long[] set, UnicodeSet wide) implements Node {}
 
   private record Position(int kind) implements Node {}
 
@@ -44,6 +47,7 @@ final class RegexParser {
 
   private final byte[] a;
   private final int end;
+  private final boolean isUnicode;
   private int at;
   private boolean ignoresCase;
   private boolean knowsLines;
@@ -58,8 +62,11 @@ final class RegexParser {
   private int[] first = new int[64];
   private int[] second = new int[64];
   private final List<long[]> sets = new ArrayList<>();
+  private final List<UnicodeSet> unicodeSets = new ArrayList<>();
 
-  RegexParser(byte[] a, int off, int len, boolean ignoresCase) {
+  RegexParser(byte[] a, int off, int len, boolean ignoresCase, boolean isUnicode) {
+    this.isUnicode = isUnicode;
+    knowsLines = isUnicode;
     this.a = a;
     this.ignoresCase = ignoresCase;
     at = off;
@@ -79,7 +86,13 @@ final class RegexParser {
     }
     write(all);
     add(Regex.MATCH, 0, 0);
-    return new Regex(size, operations, first, second, sets.toArray(long[][]::new));
+    return new Regex(
+        size,
+        operations,
+        first,
+        second,
+        sets.toArray(long[][]::new),
+        isUnicode ? unicodeSets.toArray(UnicodeSet[]::new) : null);
   }
 
   private static RegexException invalid(String reason) {
@@ -217,7 +230,7 @@ final class RegexParser {
       }
       case '[' -> {
         at++;
-        return new OneOf(bracket());
+        return bracket();
       }
       case '\\' -> {
         return escaped();
@@ -228,7 +241,7 @@ final class RegexParser {
         if (knowsLines) {
           all[0] &= ~(1L << '\n');
         }
-        return new OneOf(all);
+        return new OneOf(all, new UnicodeSet(false, true));
       }
       case '^', '$' -> {
         at++;
@@ -239,8 +252,13 @@ final class RegexParser {
       }
       default -> {}
     }
-    at++;
-    return character(c & 0xff);
+    return character(nextCharacter());
+  }
+
+  private int nextCharacter() {
+    int c = isUnicode ? UnicodeSet.decode(a, at) : a[at] & 0xff;
+    at += isUnicode ? UnicodeSet.width(a[at]) : 1;
+    return c;
   }
 
   /** Parses one character of the literal text between \Q and \E. */
@@ -250,15 +268,17 @@ final class RegexParser {
       at += 2;
       return piece();
     }
-    return at == end ? NOTHING : character(a[at++] & 0xff);
+    return at == end ? NOTHING : character(nextCharacter());
   }
 
   private Node character(int c) {
-    long[] set = new long[4];
-    if (c <= 0xff) {
-      add(set, c, c);
-    }
-    return new OneOf(set);
+    OneOf one = emptySet(false);
+    add(one, c, c);
+    return one;
+  }
+
+  private OneOf emptySet(boolean isNegated) {
+    return new OneOf(new long[4], new UnicodeSet(ignoresCase, isNegated));
   }
 
   private Node group() {
@@ -319,13 +339,9 @@ final class RegexParser {
     at += 2;
     switch (c) {
       case 'w', 'W', 's', 'S', 'd', 'D' -> {
-        long[] set = new long[4];
-        int kind = Bytes.lower(c);
-        addClass(set, kind == 'w' ? "alnum" : kind == 's' ? "space" : "digit");
-        if (kind == 'w') {
-          add(set, '_', '_');
-        }
-        return new OneOf(c == kind ? set : inverted(set));
+        OneOf one = emptySet(false);
+        addEscapedClass(one, c);
+        return one;
       }
       case 'Q' -> {
         isLiteral = true;
@@ -343,28 +359,38 @@ final class RegexParser {
       case '>' -> {
         return new Position(Regex.WORD_END);
       }
-      case 'x' -> {
-        return character(hexadecimal());
-      }
       default -> {
-        int control = "tnrfae".indexOf(c);
-        if (control >= 0) {
-          return character("\t\n\r\f\u0007\u001b".charAt(control));
+        if (isUnicode && (c == 'A' || c == 'z')) {
+          return new Position(c == 'A' ? Regex.TEXT_START : Regex.TEXT_END);
         }
-        if (c >= '0' && c <= '9') {
-          reference = Math.max(reference, c - '0');
-        }
-        return character(c);
+        at--;
+        return character(escapedCharacter());
       }
     }
   }
 
-  /** Parses a hexadecimal escape: up to two digits, or up to eight in braces. */
-  private int hexadecimal() {
+  /** Parses what follows a backslash, as one character. */
+  private int escapedCharacter() {
+    int c = nextCharacter();
+    int control = "tnrfae".indexOf(c);
+    if (control >= 0) {
+      return "\t\n\r\f\u0007\u001b".charAt(control);
+    } else if (c == 'x' || (isUnicode && c == 'u')) {
+      return hexadecimal(c == 'x' ? 2 : 4);
+    } else if (c >= '0' && c <= '9') {
+      reference = Math.max(reference, c - '0');
+    } else if (isUnicode && Character.isLetter(c)) {
+      throw invalid("Unsupported escape");
+    }
+    return c;
+  }
+
+  /** Parses a hexadecimal escape: up to so many digits, or up to eight in braces. */
+  private int hexadecimal(int digits) {
     boolean inBraces = isAt('{');
     at += inBraces ? 1 : 0;
     long value = 0;
-    for (int most = inBraces ? 8 : 2; most > 0 && at < end; most--) {
+    for (int most = inBraces ? 8 : digits; most > 0 && at < end; most--) {
       int digit = Character.digit(a[at], 16);
       if (digit < 0) {
         break;
@@ -379,12 +405,12 @@ final class RegexParser {
     return (int) Math.min(value, Integer.MAX_VALUE);
   }
 
-  // ---- sets of bytes
+  // ---- sets of characters
 
-  private long[] bracket() {
+  private OneOf bracket() {
     boolean isNegated = isAt('^');
     at += isNegated ? 1 : 0;
-    long[] set = new long[4];
+    OneOf one = emptySet(isNegated);
     int from = at;
     while (true) {
       if (at == end) {
@@ -392,16 +418,12 @@ final class RegexParser {
       }
       if (a[at] == ']' && at > from) {
         at++;
-        return isNegated ? inverted(set) : set;
+        return isNegated ? new OneOf(inverted(one.set), one.wide) : one;
       }
       int c = a[at] & 0xff;
-      if (isAt(1, '-') && at + 2 < end && a[at + 2] != ']') {
-        int to = a[at + 2] & 0xff;
-        if (c > to) {
-          throw invalid("Invalid character range");
-        }
-        add(set, c, to);
-        at += 3;
+      if (isUnicode && c == '\\' && at + 1 < end && "wWsSdD".indexOf(a[at + 1]) >= 0) {
+        addEscapedClass(one, a[at + 1]);
+        at += 2;
       } else if (c == '[' && (isAt(1, '.') || isAt(1, '='))) {
         throw invalid("Unknown collating element");
       } else if (c == '[' && isAt(1, ':')) {
@@ -412,14 +434,52 @@ final class RegexParser {
         if (colon == end) {
           throw invalid(NO_CLASS);
         }
-        addClass(set, Bytes.string(a, at + 2, colon - at - 2));
+        addClass(one.set, Bytes.string(a, at + 2, colon - at - 2));
         at = Math.min(end, colon + 2);
-      } else if (c == '-' && at > from && at + 1 < end && a[at + 1] != ']') {
-        throw invalid("Invalid character range");
+      } else if (isUnicode && (c == '[' || ("&-~".indexOf(c) >= 0 && isAt(1, (char) c)))) {
+        throw invalid("Nested classes and operations on classes are not supported");
       } else {
-        add(set, c, c);
-        at++;
+        range(one, at > from);
       }
+    }
+  }
+
+  /** Parses a character or a range within brackets. */
+  private void range(OneOf one, boolean followsOthers) {
+    int low = member();
+    int high = low;
+    if (isAt('-') && at + 1 < end && a[at + 1] != ']') {
+      at++;
+      high = member();
+    } else if (!isUnicode && low == '-' && followsOthers && at < end && a[at] != ']') {
+      throw invalid("Invalid character range");
+    }
+    if (low > high) {
+      throw invalid("Invalid character range");
+    }
+    add(one, low, high);
+  }
+
+  private int member() {
+    int c = nextCharacter();
+    return isUnicode && c == '\\' && at < end ? escapedCharacter() : c;
+  }
+
+  private void addEscapedClass(OneOf one, int letter) {
+    long[] set = new long[4];
+    int kind = Bytes.lower(letter);
+    addClass(set, kind == 'w' ? "alnum" : kind == 's' ? "space" : "digit");
+    if (kind == 'w') {
+      add(set, '_', '_');
+    }
+    Arrays.setAll(one.set, i -> one.set[i] | (letter == kind ? set[i] : ~set[i]));
+    one.wide.addClass(letter);
+  }
+
+  private void add(OneOf one, int from, int to) {
+    add(one.set, from, Math.min(to, 0xff));
+    if (isUnicode && to > 0x7f) {
+      one.wide.add(from, to);
     }
   }
 
@@ -492,6 +552,7 @@ final class RegexParser {
       case OneOf one -> {
         add(Regex.BYTE, sets.size(), 0);
         sets.add(one.set);
+        unicodeSets.add(one.wide);
       }
       case Position position -> add(Regex.ASSERT, position.kind, 0);
       case Sequence sequence -> sequence.parts.forEach(this::write);

@@ -1,4 +1,6 @@
-/** POSIX regular expressions on bytes, matched in bounded time. A matcher belongs to one thread. */
+/**
+ * Regular expressions on bytes or UTF-8, matched in bounded time. A matcher belongs to one thread.
+ */
 @NullMarked
 package io.hydrion.util.algorithm.regex;
 

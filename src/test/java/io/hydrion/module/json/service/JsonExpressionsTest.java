@@ -1,11 +1,13 @@
 package io.hydrion.module.json.service;
 
+import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.HydrionClient;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.StoreServers;
 import java.util.List;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -89,6 +91,43 @@ class JsonExpressionsTest extends StoreServers {
         $.m[?match(@, 'a.') && search(@, 'b')] => ["ab"]
         $.m[?search(@, '(')] => []
         """);
+  }
+
+  @Test
+  void regularExpressions_matchWhatJavasDo() {
+    List<String> texts =
+        List.of(
+            "", "ab 12", "café", "CAFÉ", "東京", "a.b-c", "\\w", "]", "a\nb", "a\0b", " ", "😀",
+            "éé");
+    String patterns =
+        """
+        ^[\\w\\x20]+$ [\\d] ^[\\w.-]+$ [^\\s\\d] ^[\\W]$ ^[^\\W]+$ [\\]] [\\\\] a[.\\-]b [\\n] ^caf.$ ^.{2}$
+        ^..?$ ^[a-zé]{4}$ (?i)café (?i)[à-ü] (?i)^[^é]+$ [一-龥] ^[^a]$ ^é+$ ^\\S$ ^\\w+$ \\W \\Aab b\\z
+        ^a$ a.b \\b caf\\b é\\b \\Bé \\xe9 \\u00e9 [\\x{1f600}] [^東]京 [α-ωÀ-ÿá-â] [a-c-é] [^\\x00-\\x7f]
+        """;
+    for (String pattern : patterns.split("\\s")) {
+      Pattern java = Pattern.compile(pattern, Pattern.UNICODE_CHARACTER_CLASS);
+      for (String text : texts) {
+        String document = "[{\"s\":%s,\"p\":%s,\"n\":1}]".formatted(quote(text), quote(pattern));
+        assertThat(CommandTest.run(client, "JSON.SET", "d", "$", document)).isEqualTo("OK");
+        assertThat(get("$[?(@.s =~ @.p)].n"))
+            .as("%s in %s", pattern, text)
+            .isEqualTo(java.matcher(text).find() ? "[1]" : "[]");
+      }
+    }
+  }
+
+  private static String quote(String text) {
+    return text.chars().mapToObj("\\u%04x"::formatted).collect(joining("", "\"", "\""));
+  }
+
+  @Test
+  void regularExpressions_withUnsupportedSyntax_areRefused() {
+    for (String pattern : List.of("\\pL", "[\\pL]", "[a[b]]", "[a&&b]", "[a-\\d]")) {
+      assertThat(get("$[?(@ =~ " + quote(pattern) + ")]"))
+          .asString()
+          .startsWith("-ERR invalid regular expression");
+    }
   }
 
   @Test
