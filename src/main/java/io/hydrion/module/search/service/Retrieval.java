@@ -131,7 +131,9 @@ final class Retrieval {
   private @Nullable IndexField shortlistField(String name) {
     boolean needsAll = needsScores || query.nearest() != null || call.hasSharedSlots();
     IndexField field = !needsAll ? call.definition.field(name) : null;
-    return field != null && field.type() == IndexField.Type.NUMERIC ? field : null;
+    return field != null && field.type() == IndexField.Type.NUMERIC && hasColumn(field)
+        ? field
+        : null;
   }
 
   private boolean includes(DocumentTable documents, int document) {
@@ -318,7 +320,7 @@ final class Retrieval {
     IndexField field = call.definition.field(order.property());
     if (field == null) {
       return searcher.distance(order.property(), segment.documents().label(document));
-    } else if (field.type() == IndexField.Type.NUMERIC) {
+    } else if (field.type() == IndexField.Type.NUMERIC && hasColumn(field)) {
       double number = segment.number(field.column(), document);
       return Double.isNaN(number) ? SearchValue.None.MISSING : SearchValue.of(number);
     }
@@ -558,8 +560,7 @@ final class Retrieval {
   private boolean hasColumn(IndexField field) {
     boolean isSortable = field.has(IndexField.Flag.SORTABLE);
     return switch (field.type()) {
-      case TAG -> isSortable || call.isScanned(field);
-      case NUMERIC -> isSortable || call.isScanned(field) || !call.definition.options().isJson();
+      case TAG, NUMERIC -> isSortable || call.isScanned(field);
       case TEXT, GEO, VECTOR -> isSortable;
       case GEOSHAPE -> false; // its column has the geometry, not the text
     };
@@ -595,8 +596,7 @@ final class Retrieval {
           row.length);
     }
     if (row[SORT_KEY] == null) {
-      row[SORT_KEY] =
-          content.load(call.definition.pathOf(order.property()), false, budget::reserve);
+      row[SORT_KEY] = loadSortKey(content);
     }
     for (int i = 0; i < wanted.size(); i++) {
       if (row[VALUES + i] == null) {
@@ -604,6 +604,14 @@ final class Retrieval {
       }
     }
     return true;
+  }
+
+  private SearchValue loadSortKey(DocumentContent content) {
+    IndexField field = requireNonNull(call.definition.field(order.property()));
+    SearchValue value = content.load(field.path(), false, budget::reserve);
+    return field.type() == IndexField.Type.NUMERIC && value.isNumeric()
+        ? SearchValue.of(value.toNumber())
+        : value;
   }
 
   private SearchValue load(Load load, DocumentContent content) {

@@ -281,4 +281,24 @@ class SearchColumnsTest extends SearchServers {
     check(client, "FT.ALTER i SKIPINITIALSCAN SCHEMA ADD id TAG", "OK");
     assertThat(run(client, "FT.AGGREGATE i * LOAD 1 @id LIMIT 0 1")).hasToString("[1, [id, 0]]");
   }
+
+  @Test
+  void attributeAddedWithoutAScan_isLoadedFromTheKeys() {
+    HydrionClient client = start("a").client();
+    run(client, "HSET h n 5 g a t b");
+    run(client, "JSON.SET j $ {\"n\":5,\"g\":\"a\",\"t\":\"b\"}");
+    for (String type : List.of("HASH", "JSON")) {
+      check(client, "FT.CREATE %s ON %1$s SCHEMA $.x AS x TAG".formatted(type), "OK");
+      String added = "$.n AS n NUMERIC $.g AS g TAG $.t AS t TEXT";
+      String schema = type.equals("JSON") ? added : added.replace("$.", "");
+      check(client, "FT.ALTER " + type + " SKIPINITIALSCAN SCHEMA ADD " + schema, "OK");
+      assertThat(run(client, "FT.AGGREGATE " + type + " * LOAD 3 @n @g @t"))
+          .hasToString("[1, [n, 5, g, a, t, b]]");
+      assertThat(run(client, "FT.AGGREGATE " + type + " * GROUPBY 0 REDUCE SUM 1 @n AS sum"))
+          .hasToString("[1, [sum, 5]]");
+      assertThat(run(client, "FT.SEARCH " + type + " * SORTBY n WITHSORTKEYS NOCONTENT"))
+          .asString()
+          .endsWith("#5]");
+    }
+  }
 }
