@@ -81,7 +81,10 @@ class ClusterSeriesTest extends TwoNodes {
       assertThat(call(source, migrate.formatted("{a}d"))).isEqualTo("OK");
       assertThat(call(source, "TS.QUERYINDEX l=v")).isEqualTo("[{a}d, {b}s]");
       assertThat(call(source, "TS.ADD {a}s 10 1")).startsWith("TRYAGAIN");
+      assertThat(call(source, "TS.MGET LATEST FILTER l=v")).startsWith("TRYAGAIN");
+      assertThat(call(source, "TS.MRANGE - + LATEST FILTER l=v")).startsWith("TRYAGAIN");
       assertThat(call(source, migrate.formatted("{a}s"))).isEqualTo("OK");
+      assertThat(call(source, "TS.MRANGE - + LATEST FILTER l=v")).isEqualTo(ALL);
     }
     call(first, setSlot + " NODE " + id(first));
     awaitReply(first, "TS.ADD {a}s 987654321 1", "987654321");

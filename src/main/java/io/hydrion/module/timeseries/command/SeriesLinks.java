@@ -24,6 +24,9 @@ import org.jspecify.annotations.Nullable;
  * linked series is locked on first access.
  */
 final class SeriesLinks implements TimeSeries.Destinations {
+  /** The error for a linked series that may be on the other node of a slot migration. */
+  static final String LINK_IS_MOVING = "TRYAGAIN Multiple keys request during rehashing of slot";
+
   /**
    * The fixed part of the limit on how many samples compaction rules may reread to recompute their
    * buckets after one change to a time series. The full limit adds a few times the sample count of
@@ -93,7 +96,7 @@ final class SeriesLinks implements TimeSeries.Destinations {
         && !request.isReplaying()
         && cluster != null
         && cluster.view().topology().target(entry.slot()) != null) {
-      throw new CommandError("TRYAGAIN Multiple keys request during rehashing of slot");
+      throw new CommandError(LINK_IS_MOVING);
     }
     return at(request, entry);
   }

@@ -274,7 +274,7 @@ public final class SeriesSearch {
    * Passes a key's time series to the consumer, if it exists, has not expired and is in a slot that
    * this search covers. The caller holds the key's shard lock.
    */
-  private void withSeries(ByteKey key, Consumer<TimeSeries> to) {
+  private boolean withSeries(ByteKey key, Consumer<TimeSeries> to) {
     Entry entry = new Entry().key(key.bytes(), 0, key.bytes().length, keyspace.seed());
     Partition partition =
         (part == null || part.contains(entry.slot()))
@@ -286,8 +286,10 @@ public final class SeriesSearch {
           && (!found.hasExpiry() || found.expireAt() > clock.getAsLong())
           && SeriesLinks.isSeries(found)) {
         partition.withValue(found, (in, whole) -> to.accept((TimeSeries) in.object(whole)));
+        return true;
       }
     }
+    return false;
   }
 
   /** One attempt to read a batch of series while holding a given set of shard locks. */
@@ -314,13 +316,13 @@ public final class SeriesSearch {
       if (reading.wantsLatest() && name != null) {
         int slot = Slots.of(name.bytes(), 0, name.bytes().length);
         missing |= (1L << keyspace.shardIndexOfSlot(slot)) & ~shards;
-        if (missing == 0) {
-          withSeries(
-              name,
-              source -> {
-                CompactionRule rule = source.rule(key);
-                latest[0] = rule != null ? rule.latest(source) : null;
-              });
+        Consumer<TimeSeries> readLatest =
+            source -> {
+              CompactionRule rule = source.rule(key);
+              latest[0] = rule != null ? rule.latest(source) : null;
+            };
+        if (missing == 0 && !withSeries(name, readLatest) && part != null && part.isMoving(slot)) {
+          throw new CommandError(SeriesLinks.LINK_IS_MOVING);
         }
       }
       captured.add(new Captured(key, series.labels(), reading.capture(series, latest[0])));
