@@ -55,7 +55,7 @@ enum FilterOperator {
       case AT_LEAST -> truth(number(a) >= number(b));
       case LESS -> truth(number(a) < number(b));
       case GREATER -> truth(number(a) > number(b));
-      case IN -> truth(b instanceof List<?> list && list.stream().anyMatch(c -> areEqual(a, c)));
+      case IN -> truth(isIn(a, b));
       case PLUS -> number(a) + number(b);
       case MINUS -> number(a) - number(b);
       case POWER -> CMath.pow(number(a), number(b));
@@ -73,6 +73,36 @@ enum FilterOperator {
     return value instanceof Double number
         ? number != 0
         : value != AttributeFilter.NULL && !value.equals("");
+  }
+
+  private static boolean isIn(Object a, Object b) {
+    return b instanceof List<?> list
+        ? list.stream().anyMatch(c -> areEqual(a, c))
+        : a instanceof String part && b instanceof String text && contains(text, part);
+  }
+
+  /** Searches in linear time (Knuth, Morris and Pratt), unlike {@link String#contains}. */
+  private static boolean contains(String text, String part) {
+    if (part.length() > text.length()) {
+      return false;
+    }
+    int[] borders = new int[part.length() + 1];
+    for (int i = 1; i < part.length(); i++) {
+      borders[i + 1] = extendMatch(part, borders, borders[i], part.charAt(i));
+    }
+    int matched = 0;
+    for (int i = 0; i < text.length() && matched < part.length(); i++) {
+      matched = extendMatch(part, borders, matched, text.charAt(i));
+    }
+    return matched == part.length();
+  }
+
+  private static int extendMatch(String part, int[] borders, int matched, char next) {
+    int length = matched;
+    while (length > 0 && part.charAt(length) != next) {
+      length = borders[length];
+    }
+    return part.charAt(length) == next ? length + 1 : 0;
   }
 
   private static boolean areEqual(Object a, Object b) {

@@ -71,6 +71,18 @@ class VectorSetCommandsTest extends StoreServers {
   }
 
   @Test
+  void operatorIn_findsAPartOfAString() {
+    HydrionClient client = start("a").client();
+    check(client, "VADD v VALUES 1 1 e SETATTR {\"s\":\"aabaaabac\"}", 1L);
+    for (String part : List.of("", "aaab", "abac", "aabac", "aabaaabac")) {
+      check(client, "VSIM v ELE e FILTER '" + part + "'in.s", List.of("e"));
+    }
+    for (String part : List.of("aaaa", "aabab", "A", "aabaaabacc")) {
+      check(client, "VSIM v ELE e FILTER '" + part + "'in.s", List.of());
+    }
+  }
+
+  @Test
   void longSearch_leavesItsThread_andAnswersForItsBeginning() {
     Hydrion server = start("a");
     fill(server.client(), 100);
