@@ -162,7 +162,6 @@ final class SqlChanges {
           (again, to, built) -> {
             boolean isSame = Objects.equals(existing(again), old);
             if (isSame || (old != null && !rows.hasReadFirst())) {
-              TableChanges.checkSize(again, built.table().bytes());
               TableChanges.store(again, FIRST, built, false);
               to.integer(built.rows());
             } else {

@@ -121,7 +121,7 @@ final class TableChanges {
     }
   }
 
-  static void checkSize(Request request, long bytes) {
+  private static void checkSize(Request request, long bytes) {
     if (bytes > MemoryCheck.valueBytesMax(request)) {
       throw new CommandError("OOM the table would not fit into maxmemory");
     }
@@ -137,11 +137,19 @@ final class TableChanges {
     append(request, table, part);
   }
 
-  /** Stores a complete table at the key in the given argument, replacing any existing value. */
+  /**
+   * Stores a complete table at the key in the given argument, replacing any existing value, after
+   * checking its size.
+   */
   static void store(Request request, int key, Built built, boolean keepsExpiry) {
     if (!request.db().write(request.key(key))) {
       TableAccess.refuseView(request, key);
     }
+    checkSize(request, built.table.bytes());
+    storeAnySize(request, key, built, keepsExpiry);
+  }
+
+  private static void storeAnySize(Request request, int key, Built built, boolean keepsExpiry) {
     reserveForLog(request, built.loggedBytes());
     set(request, key, built.table, keepsExpiry);
     log(request, key, keepsExpiry ? "REPLACE" : "NEW", built.parts.getFirst());
@@ -150,7 +158,21 @@ final class TableChanges {
 
   private static TableValue append(Request request, TableValue table, Part part) {
     reserveForLog(request, part.bytes().length);
+    return commit(request, table.with(part), part);
+  }
+
+  /**
+   * Applies and propagates an update. Its size is checked afterwards, because the old rows may or
+   * may not be freed.
+   */
+  private static void applyUpdate(Request request, TableValue table, Part part) {
+    reserveForLog(request, part.bytes().length);
     TableValue next = table.with(part);
+    checkSize(request, next.bytes());
+    commit(request, next, part);
+  }
+
+  private static TableValue commit(Request request, TableValue next, Part part) {
     set(request, keyOf(request), next, true);
     log(request, keyOf(request), "APPEND", part.bytes());
     return next;
@@ -294,7 +316,6 @@ final class TableChanges {
     }
     Definition now = table == null ? null : Definition.of(table.version());
     if (loaded.whole != null && Objects.equals(now, old)) {
-      checkSize(request, loaded.whole.table.bytes());
       store(request, 1, loaded.whole, true);
     } else if (loaded.part != null
         && table != null
@@ -328,7 +349,7 @@ final class TableChanges {
    * A computed row change: its change record, and optionally a compacted table to store instead of
    * applying the record.
    */
-  private record Changed(Part part, long rows, Optional<Built> remainder) {}
+  private record Changed(Part part, long rows, boolean isUpdate, Optional<Built> remainder) {}
 
   void delete(Request request, RespWriter out) {
     if (request.argc() != 4 || !request.is(2, "where")) {
@@ -377,6 +398,7 @@ final class TableChanges {
           return new Changed(
               table.decode(TableLog.change(rows.deleted(), rows.inserted())),
               rows.deleted().length,
+              rows.inserted().size() > 0,
               remainder(table, rows, query));
         },
         (again, to, changed) -> {
@@ -387,7 +409,9 @@ final class TableChanges {
             boolean isReplaced =
                 changed.remainder.isPresent()
                     && replace(again, table, changed.remainder.get(), query);
-            if (!isReplaced && changed.rows > 0) {
+            if (changed.isUpdate) {
+              applyUpdate(again, now, changed.part);
+            } else if (!isReplaced && changed.rows > 0) {
               append(again, now, changed.part);
             }
             to.integer(changed.rows);
@@ -459,7 +483,7 @@ final class TableChanges {
         ifMemory(() -> withRowsSince(built, now.version(), firstRow, query))
             .filter(all -> tryReserveForLog(request, all.loggedBytes()));
     query.budget().releaseAll();
-    whole.ifPresent(all -> store(request, keyOf(request), all, true));
+    whole.ifPresent(all -> storeAnySize(request, keyOf(request), all, true));
     return whole.isPresent();
   }
 
@@ -587,10 +611,11 @@ final class TableChanges {
     int id = now.schema().column(column).id();
     Set<Integer> indexed = new HashSet<>(now.indexed());
     boolean changes = drops ? indexed.remove(id) : indexed.add(id);
-    long withIndex = table.bytes() + Table.INDEXED_ROW_BYTES * table.version().snapshot().rows();
-    if (changes && !drops && withIndex > MemoryCheck.valueBytesMax(request)) {
-      out.error("OOM the table would not fit into maxmemory with this index");
-    } else if (changes) {
+    if (changes && !drops) {
+      checkSize(
+          request, table.bytes() + Table.INDEXED_ROW_BYTES * table.version().snapshot().rows());
+    }
+    if (changes) {
       define(request, out, table, now.withIndexes(indexed));
     } else {
       out.ok();

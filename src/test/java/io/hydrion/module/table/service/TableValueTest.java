@@ -136,4 +136,39 @@ class TableValueTest {
       awaitInfo(server, "used_memory_dataset:0");
     }
   }
+
+  @Integration
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "CONFIG SET maxmemory 1mb maxmemory-policy allkeys-lru",
+        "STORE.CREATE s MAXMEMORY 1mb POLICY allkeys-lru; SELECT s"
+      })
+  void aChangeThatWouldOutgrowTheMemory_isRefused_andEvictsNothing(String limit) {
+    String large = "SELECT n, MD5(n::TEXT) AS s FROM t";
+    List<List<String>> changes =
+        List.of(
+            List.of("TABLE.SQL", "1", "t", "INTO", "u", large),
+            List.of("TABLE.QUERY", "1", "t", "INTO", "t", "PROJECT", "1", "MD5(n::TEXT)"),
+            List.of("TABLE.SQL", "1", "t", "CREATE OR REPLACE TABLE t AS " + large),
+            List.of("TABLE.SQL", "1", "t", "INSERT INTO t " + large),
+            List.of("TABLE.SQL", "1", "t", "UPDATE t SET s = MD5(n::TEXT)"),
+            List.of("TABLE.UPDATE", "t", "SET", "1", "s", "MD5(n::TEXT)"),
+            List.of("TABLE.INDEX", "t", "n"));
+    try (Hydrion server = start()) {
+      change(server, limit.split("; "));
+      change(server, "SET other 1");
+      String small = "SELECT n, 'a' AS s FROM generate_series(1, 40000) AS g (n)";
+      assertThat(run(server, "TABLE.SQL", "0", "INTO", "t", small)).isEqualTo(40_000L);
+      Object digest = run(server, "DEBUG DIGEST");
+      for (List<String> command : changes) {
+        assertThat(String.valueOf(run(server, command.toArray(String[]::new))))
+            .as("%s", command)
+            .startsWith("-OOM")
+            .containsIgnoringCase("maxmemory");
+        assertThat(run(server, "DEBUG DIGEST")).isEqualTo(digest);
+      }
+      assertThat(run(server, "TABLE.UPDATE t SET 1 s 'b'")).isEqualTo(40_000L);
+    }
+  }
 }
