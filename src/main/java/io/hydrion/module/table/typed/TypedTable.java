@@ -50,12 +50,12 @@ public final class TypedTable<R> {
     call(List.of("TABLE.INDEX", key, column.name));
   }
 
-  /** Inserts all rows or none. */
+  /** Inserts all rows or none. The table must exist; see {@link #create}. */
   public void insert(List<R> rows) {
     ByteArrayOutputStream csv = new ByteArrayOutputStream();
     writeLine(csv, column -> Bytes.utf8(column.name));
     rows.forEach(row -> writeLine(csv, column -> column.encode(row)));
-    byte[][] command = encode(List.of("TABLE.LOAD", key, "FORMAT", "CSV", ""));
+    byte[][] command = encode(List.of("TABLE.LOAD", key, "XX", "FORMAT", "CSV", ""));
     command[command.length - 1] = csv.toByteArray();
     connection.call(command);
   }
