@@ -311,7 +311,10 @@ public final class Request extends RequestArguments {
     return isReplaying() ? Integer.MAX_VALUE : settings().get(PROTO_MAX_BULK_LEN);
   }
 
-  /** Whether the command rebuilds what another server had: in a replay, or from a backup. */
+  /**
+   * Whether the command rebuilds what another server had: in a replay, a restore or an import. It
+   * may then have any form that a primary propagates.
+   */
   public boolean isCopying() {
     return isReplaying() || session.isRestoring();
   }

@@ -133,6 +133,10 @@ public final class LiveImport implements Closeable {
         } else if (userMode != UserRules.Mode.SKIP) {
           node.call("ACL", "LIST"); // fail early if the permission to list users is missing
         }
+        if (!NodeClient.list(node.attempt("EVENT.READALL", "COUNT", "1")).isEmpty()) {
+          progress.say(
+              node.address + " has events, which an import does not copy. A backup contains them.");
+        }
       }
     }
   }

@@ -264,7 +264,7 @@ public final class StreamCommands {
     StreamValue stream = request.values().stream(entry);
     // Skip the max-deleted-ID check during replay, because Redis 7.0 lacks it and its AOF files
     // must still load.
-    if (!request.isReplaying()
+    if (!request.isCopying()
         && StreamValue.compareIds(id.ms, id.seq, stream.deletedMs(), stream.deletedSeq()) < 0) {
       throw new CommandError(
           "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");

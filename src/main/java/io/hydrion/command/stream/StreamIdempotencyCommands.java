@@ -100,7 +100,7 @@ public final class StreamIdempotencyCommands {
     int length = request.length(options.producer);
     producers.expire(
         request.buffer(options.producer), at, length, request.now() - producers.duration() * 1000L);
-    if (request.isReplaying() && options.hasId) {
+    if (request.isCopying() && options.hasId) {
       if (stream.compareLast(options.id.ms, options.id.seq) < 0) {
         producers.forget(request.buffer(options.producer), at, length, mark);
         return false;
@@ -213,7 +213,7 @@ public final class StreamIdempotencyCommands {
             ByteBuffer.wrap(producer), 0, producer.length, next.id(), 0, next.id().length);
     // During replay, overwrite an existing idempotent ID, because it must have expired on the
     // server that first ran the command.
-    if (found == 0 || request.isReplaying()) {
+    if (found == 0 || request.isCopying()) {
       boolean isFirst = !producers.exists();
       producers.forget(ByteBuffer.wrap(producer), 0, producer.length, next.id());
       producers.add(next, id.ms, id.seq, () -> {});

@@ -79,7 +79,7 @@ final class TrimOptions {
       if (end == i) {
         id.parseOpen(request, i);
         hasId = true;
-        if (producer != 0 && !request.isReplaying()) {
+        if (producer != 0 && !request.isCopying()) {
           throw new CommandError(
               "ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs");
         }
@@ -188,13 +188,13 @@ final class TrimOptions {
       error = "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy";
     } else if (!isAdd && strategy == Strategy.NONE) {
       error = "ERR syntax error, XTRIM must be called with a trimming strategy";
-    } else if (hasLimit && !isApproximate && !request.isReplaying()) {
+    } else if (hasLimit && !isApproximate && !request.isCopying()) {
       error = "ERR syntax error, LIMIT cannot be used without the special ~ option";
     }
     if (error != null) {
       throw new CommandError(error);
     }
-    if (request.isReplaying()) {
+    if (request.isCopying()) {
       limit = 0; // ignore LIMIT on replay: Redis propagates it along with the exact threshold
     } else if (!hasLimit && isApproximate) {
       long entries = request.settings().get(STREAM_NODE_MAX_ENTRIES);

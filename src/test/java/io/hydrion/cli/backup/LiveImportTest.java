@@ -2,6 +2,7 @@ package io.hydrion.cli.backup;
 
 import static io.hydrion.cluster.TwoNodes.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.Hydrion;
@@ -22,6 +23,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
 /**
@@ -185,6 +187,54 @@ class LiveImportTest extends Deployments {
     running = follow(deployment(source), target);
     run(source, "RENAME a b");
     running.assertFailsWith("CROSSSLOT");
+  }
+
+  @Test
+  @Integration
+  void streamsThatAreTrimmedWithALimit_areFollowed() throws Exception {
+    int source = real(Program.REDIS_SERVER, false);
+    Hydrion target = server();
+    Running running = follow(deployment(source), target);
+    run(
+        source,
+        "CONFIG SET stream-node-max-entries 1",
+        "XADD log * f 1",
+        "XADD log * f 2",
+        "XADD log * f 3",
+        "XADD log MAXLEN ~ 3 LIMIT 100 * f 4",
+        "XTRIM log MAXLEN ~ 0 LIMIT 1");
+    running.finish();
+    assertThat(call(target, "XLEN log")).isEqualTo("2");
+  }
+
+  /**
+   * Each line ends with a write that a primary may propagate, although a client may not send it.
+   */
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "XADD k MAXLEN = 1 LIMIT 100 1-1 f v",
+        "XADD k 1-1 f v; XTRIM k MINID = 2-0 LIMIT 100",
+        "XADD k IDMP producer mark 1-1 f v",
+        "XADD k 2-1 f v; XDEL k 2-1; XSETID k 1-1",
+        "JSON.SET k $ [1]; JSON.ARRPOP k FORMAT EXPAND $"
+      })
+  void formsThatOnlyAPrimarySends_areAcceptedFromTheTool(String commands) throws Exception {
+    Destination destination = new Destination(deployment(server().port()), progress());
+    try (CommandRouter router = destination.newRouter(client -> {})) {
+      for (String command : commands.split("; ", -1)) {
+        router.write(0, 0, (Object[]) command.split(" ", -1));
+      }
+      assertThatCode(router::flush).doesNotThrowAnyException();
+    }
+  }
+
+  @Test
+  void eventsOfTheSource_areSaidToBeLeftOut() throws Exception {
+    Hydrion source = server();
+    call(source, "EVENT.APPEND order placed");
+    follow(deployment(source.port()), server()).finish();
+    assertThat(output()).contains("has events, which an import does not copy");
   }
 
   @Test

@@ -106,8 +106,8 @@ public final class JsonArrayCommands {
             : JsonReplyFormat.STRINGS;
     int at = hasFormat ? 4 : 2;
     JsonPath path = hasFormat && request.argc() == at ? JsonPath.parse("$") : call.path(at);
-    // Skip the RESP3 check for commands replayed from the AOF or a primary.
-    if (hasFormat && !request.isReplaying()) {
+    // The server that first ran a copied command has already made these checks.
+    if (hasFormat && !request.isCopying()) {
       JsonReplyFormat.requireResp3(call.out);
       if (path.isLegacy() && format != JsonReplyFormat.STRINGS) {
         throw new CommandError("Legacy paths are supported only with FORMAT STRINGS");

@@ -176,7 +176,7 @@ final class JsonCall {
     if (text != null) {
       JsonPath path = JsonPath.parseQuery(text);
       // A write in the log of Redis 8.0 may name a member such as "a~".
-      return path.isProjection() && request.isReplaying() ? JsonPath.parse(text) : path;
+      return path.isProjection() && request.isCopying() ? JsonPath.parse(text) : path;
     }
     throw new JsonException("invalid path: it is not UTF-8");
   }
