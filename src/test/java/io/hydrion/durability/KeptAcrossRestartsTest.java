@@ -26,6 +26,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that a server's files have what the server had, however it came by it. */
@@ -163,6 +164,33 @@ class KeptAcrossRestartsTest {
     try (Hydrion server = TestServers.start(lenient)) {
       assertThat(script(server, "MGET a b")).isEqualTo("[x, 1]");
     }
+  }
+
+  private Path file(String part) {
+    return disk.files().stream()
+        .filter(file -> String.valueOf(file.getFileName()).contains(part))
+        .findAny()
+        .orElseThrow();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"snapshot-, true", "snapshot-, false", "checkpoint-, true", "checkpoint-, false"})
+  void walThatBeganWithKeys_isNotLoadedWithoutThem(String part, boolean isMissing)
+      throws IOException {
+    try (Hydrion server = start(disk)) {
+      script(server, "SET old 1; SAVE");
+    }
+    String[] settings = {"appendonly", "yes", "log-format", "wal"};
+    try (Hydrion server = start(disk, settings)) {
+      script(server, "SET new 1");
+    }
+    if (isMissing) {
+      disk.delete(file(part));
+    } else {
+      disk.truncate(file(part), 20);
+    }
+    assertThatThrownBy(() -> start(disk, settings).close())
+        .hasMessageFindingMatch("doesn't exist|wrong size|is damaged");
   }
 
   @Test

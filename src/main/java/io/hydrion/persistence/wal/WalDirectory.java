@@ -160,6 +160,9 @@ public final class WalDirectory extends LogDirectory {
     try {
       files.createDirectory();
       files.find();
+      // Only a log that began without data has a segment at position 0, so only such a log can be
+      // loaded without a checkpoint.
+      position = Math.max(position, 1);
       for (long first : files.segments()) {
         position = Math.max(position, first + disk.size(files.segment(first)));
       }
