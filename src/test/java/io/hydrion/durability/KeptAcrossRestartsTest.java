@@ -13,6 +13,7 @@ import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.SimulatedDisk;
+import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -191,6 +192,21 @@ class KeptAcrossRestartsTest {
     }
     assertThatThrownBy(() -> start(disk, settings).close())
         .hasMessageFindingMatch("doesn't exist|wrong size|is damaged");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"aof, no", "aof, everysec", "aof, always", "wal, no", "wal, everysec", "wal, always"})
+  void damageAfterACleanShutdown_isNotTakenForATornWrite(String format, String fsync) {
+    String[] settings = {"appendonly", "yes", "log-format", format, "appendfsync", fsync};
+    try (Hydrion server = start(disk, settings)) {
+      script(server, "SET first 1; SET last 1");
+    }
+    Path file = file(format.equals("aof") ? ".incr.aof" : ".wal");
+    byte[] damaged = disk.bytes(file);
+    damaged[Bytes.string(damaged).indexOf("last")] ^= 1;
+    disk.put(file, damaged);
+    assertThatThrownBy(() -> start(disk, settings).close()).hasMessageContaining("at offset");
+    assertThat(disk.bytes(file)).isEqualTo(damaged);
   }
 
   @Test

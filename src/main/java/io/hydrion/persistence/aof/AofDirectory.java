@@ -215,7 +215,7 @@ public final class AofDirectory extends LogDirectory {
         }
         otherSize -= out.size();
       }
-      putHeader(out);
+      markSynced(out);
       if (!isNew) {
         offset = last.end() >= 0 ? last.end() : Math.max(0, last.start()) + out.size();
         next = next.endedAt(-1);
@@ -248,10 +248,11 @@ public final class AofDirectory extends LogDirectory {
   }
 
   /**
-   * Starts an AOF file with an empty checksum marker, if checksums are on, and syncs it. After this
-   * marker, bytes without a valid checksum count as a torn write.
+   * Appends an empty checksum marker, if checksums are on, and syncs the file. Before this marker,
+   * bytes without a valid checksum count as damage, and after it as a torn write.
    */
-  private void putHeader(Disk.Output out) throws IOException {
+  @Override
+  public void markSynced(Disk.Output out) throws IOException {
     if (hasSums) {
       byte[] line = new byte[AofReader.MARK_LENGTH];
       int from = AofReader.putMark(line, line.length, List.of(), out.size(), out.size());
@@ -274,7 +275,7 @@ public final class AofDirectory extends LogDirectory {
         disk.delete(path);
         out = disk.append(path);
         try {
-          putHeader(out);
+          markSynced(out);
         } catch (IOException e) {
           out.close();
           throw e;

@@ -172,6 +172,12 @@ public abstract class LogDirectory {
     return Bytes.EMPTY;
   }
 
+  /**
+   * Records at the end of a file that all of it has been synced, unless {@link #syncMark} has done
+   * that. Called when the log is closed, since no later batch can record it.
+   */
+  public void markSynced(Disk.Output out) throws IOException {}
+
   // ---- files
 
   /** Finds the existing files without loading them; creates the directory. */

@@ -233,11 +233,23 @@ final class LogWriter {
         try (open) {
           if (isWell) {
             trim(open);
+            markSynced(open);
           }
         }
       }
     } finally {
       fileLock.unlock();
+    }
+  }
+
+  @GuardedBy("fileLock")
+  private void markSynced(Disk.Output out) throws IOException {
+    try {
+      if (syncedSize == fileSize) {
+        directory.markSynced(out);
+      }
+    } catch (IOException e) {
+      out.truncate(fileSize); // the log is complete without the marker, for example on a full disk
     }
   }
 
