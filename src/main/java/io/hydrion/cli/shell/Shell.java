@@ -1,19 +1,18 @@
 package io.hydrion.cli.shell;
 
 import static io.hydrion.tool.ShellSession.word;
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.tool.ShellSession;
 import io.hydrion.util.text.QuotedWords;
-import java.io.BufferedReader;
+import java.io.BufferedInputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.InputStreamReader;
 import java.io.InterruptedIOException;
 import java.util.List;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs commands and prints their replies. Arguments and lines are strings with one character per
@@ -47,13 +46,26 @@ public final class Shell {
 
   /** Runs a command for each line, until the input ends or the connection is lost. */
   public Outcome runLines(InputStream in) throws IOException {
-    BufferedReader lines = new BufferedReader(new InputStreamReader(in, ISO_8859_1));
+    InputStream lines = new BufferedInputStream(in);
     Outcome worst = Outcome.DONE;
-    for (String line; worst != Outcome.DISCONNECTED && (line = lines.readLine()) != null; ) {
+    for (String line; worst != Outcome.DISCONNECTED && (line = readLine(lines)) != null; ) {
       Outcome outcome = runLine(line);
       worst = outcome.compareTo(worst) > 0 ? outcome : worst;
     }
     return worst;
+  }
+
+  /**
+   * Reads up to a line feed, or returns null at the end of the input. A carriage return must not
+   * end a line, or the rest of a value that contains one would run as a command.
+   */
+  private static @Nullable String readLine(InputStream in) throws IOException {
+    StringBuilder line = new StringBuilder();
+    int next;
+    while ((next = in.read()) >= 0 && next != '\n') {
+      line.append((char) next);
+    }
+    return next < 0 && line.isEmpty() ? null : line.toString();
   }
 
   Outcome runLine(String line) {

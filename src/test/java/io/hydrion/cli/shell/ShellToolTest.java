@@ -172,6 +172,12 @@ class ShellToolTest {
   }
 
   @Test
+  void pipedLines_endOnlyAtALineFeed() {
+    assertThat(run("SET a \"x\rFLUSHALL\ry\"\r\nGET a\r\n")).isZero();
+    assertThat(out()).isEqualTo("OK\nx\rFLUSHALL\ry\n");
+  }
+
+  @Test
   void forPeople_repliesAreNumberedAndEscaped() {
     run("MULTI\nSET k \"\\x1b[2J\"\nMGET k none\nINCR n\nKEYS x\nINCR k\nEXEC", "--no-raw");
     assertThat(out())
