@@ -551,6 +551,31 @@ class ClusterEventsTest extends TwoNodes {
     assertThat(follower.faults).isEmpty();
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"http", "grpc"})
+  @Integration
+  void subscriptionToAStream_outlastsATimeWithoutAnOwner(String scheme) {
+    Follower follower = new Follower();
+    assertThat(call(second, "CLUSTER DELSLOTS " + slot("a"))).isEqualTo("OK");
+    awaitReply(first, "CLUSTER INFO", "cluster_slots_assigned:16383");
+    try (EventClient client =
+        EventClient.open(URI.create(scheme + "://127.0.0.1:" + first.httpPort()))) {
+      client.subscribe(Selection.stream("a", 0)).subscribe(follower);
+      assertThat(client.read(Selection.stream("a", 0), 1))
+          .failsWithin(AWAIT_TIMEOUT)
+          .withThrowableThat()
+          .withMessageContaining("the cluster is down");
+
+      assertThat(call(second, "CLUSTER ADDSLOTS " + slot("a"))).isEqualTo("OK");
+      appendNext("a");
+
+      await()
+          .atMost(AWAIT_TIMEOUT)
+          .until(() -> follower.ids.containsKey("a") || !follower.faults.isEmpty());
+      assertThat(follower.faults).isEmpty();
+    }
+  }
+
   @Test
   void slotWithStreams_isNotGivenAwayBySetSlot() {
     call(first, "SET b 1");

@@ -1,5 +1,6 @@
 package io.hydrion.module.event.client;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.hydrion.module.event.AppendException;
 import io.hydrion.module.event.AppendException.Reason;
 import io.hydrion.module.event.AppendResult;
@@ -23,6 +24,7 @@ import java.io.IOException;
 import java.net.URI;
 import java.util.Base64;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -56,7 +58,7 @@ public abstract sealed class EventClient implements AutoCloseable
   private static final int CONNECTIONS = 8;
 
   final Vertx vertx;
-  final Context loop;
+  private final Context loop;
   final URI server;
 
   /** The value of the header {@code authorization}; null without a password. */
@@ -64,6 +66,9 @@ public abstract sealed class EventClient implements AutoCloseable
 
   private final AtomicInteger pending = new AtomicInteger();
   private final Set<RemoteSubscription> subscriptions = ConcurrentHashMap.newKeySet();
+
+  /** Completes when the event loop has ended; null while the client is open. Guarded by this. */
+  private @Nullable CompletableFuture<Void> closing;
 
   EventClient(URI server) {
     this.server = server;
@@ -196,6 +201,7 @@ public abstract sealed class EventClient implements AutoCloseable
     if (which.clusterFrom() != null) {
       throw new IllegalArgumentException("a cluster's checkpoint is for subscriptions");
     }
+    requireUnicode(which);
     return call(() -> fetch(which, most));
   }
 
@@ -225,6 +231,7 @@ public abstract sealed class EventClient implements AutoCloseable
     if (which.isBackward()) {
       throw new IllegalArgumentException("a subscription goes forward");
     }
+    requireUnicode(which);
     return subscriber -> {
       RemoteSubscription events =
           new RemoteSubscription(this, which, subscriber, subscriptions::remove);
@@ -255,6 +262,12 @@ public abstract sealed class EventClient implements AutoCloseable
     return call(() -> removeSnapshot(name));
   }
 
+  /** Refuses half a surrogate pair, which would be sent as "?" and so select other events. */
+  private static void requireUnicode(Selection which) {
+    Bytes.requireUnicode(Objects.requireNonNullElse(which.stream(), which.prefix()));
+    which.types().forEach(Bytes::requireUnicode);
+  }
+
   private static String named(String stream) {
     if (stream.isEmpty()) {
       throw new IllegalArgumentException("a stream must have a name");
@@ -274,18 +287,35 @@ public abstract sealed class EventClient implements AutoCloseable
     }
     CompletableFuture<T> result = new CompletableFuture<>();
     result.whenComplete((value, failure) -> pending.decrementAndGet());
-    loop.runOnContext(
-        any -> {
-          try {
-            request
-                .get()
-                .onSuccess(result::complete)
-                .onFailure(failure -> result.completeExceptionally(known(failure)));
-          } catch (RuntimeException e) {
-            result.completeExceptionally(known(e));
-          }
-        });
+    boolean isOpen =
+        execute(
+            () -> {
+              try {
+                request
+                    .get()
+                    .onSuccess(result::complete)
+                    .onFailure(failure -> result.completeExceptionally(known(failure)));
+              } catch (RuntimeException e) {
+                result.completeExceptionally(known(e));
+              }
+            });
+    if (!isOpen) {
+      result.completeExceptionally(closed());
+    }
     return result;
+  }
+
+  /** Runs a task on the event loop, unless the client is closed; returns whether it will run. */
+  @CanIgnoreReturnValue
+  final synchronized boolean execute(Runnable task) {
+    if (closing == null) {
+      loop.runOnContext(any -> task.run());
+    }
+    return closing == null;
+  }
+
+  static IOException closed() {
+    return new IOException("the client is closed");
   }
 
   /** Normalizes a failure: Vert.x has many exception classes for a broken connection. */
@@ -326,7 +356,18 @@ public abstract sealed class EventClient implements AutoCloseable
   /** Ends subscriptions and closes all connections; requests under way fail. */
   @Override
   public final void close() {
-    subscriptions.forEach(RemoteSubscription::complete);
-    vertx.close().toCompletionStage().toCompletableFuture().join();
+    CompletableFuture<Void> closed = beginClosing();
+    // A callback runs on the event loop, and so cannot wait for its end.
+    if (!Context.isOnEventLoopThread()) {
+      closed.join();
+    }
+  }
+
+  private synchronized CompletableFuture<Void> beginClosing() {
+    if (closing == null) {
+      subscriptions.forEach(RemoteSubscription::complete);
+      closing = vertx.close().toCompletionStage().toCompletableFuture();
+    }
+    return closing;
   }
 }

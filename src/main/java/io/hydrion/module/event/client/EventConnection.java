@@ -2,6 +2,7 @@ package io.hydrion.module.event.client;
 
 import io.hydrion.module.event.Event;
 import io.vertx.core.streams.ReadStream;
+import java.io.IOException;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -18,4 +19,16 @@ record EventConnection<T>(
     ReadStream<T> items,
     Function<T, @Nullable Event> toEvent,
     Supplier<@Nullable Exception> refusal,
-    Runnable cancel) {}
+    Runnable cancel) {
+  /** The server has refused to open the connection, and would do so again. */
+  static final class Refused extends IOException {
+    private static final long serialVersionUID = 1;
+
+    final Exception reason;
+
+    Refused(Exception reason) {
+      super(reason);
+      this.reason = reason;
+    }
+  }
+}

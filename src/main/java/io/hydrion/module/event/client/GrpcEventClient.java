@@ -249,9 +249,15 @@ final class GrpcEventClient extends EventClient {
     return (from == null ? request : request.setClusterFrom(from)).build();
   }
 
-  /** Whether a subscription has ended because of the network, or because the server stops. */
+  /**
+   * Whether a subscription has ended because of the network, because the server stops, or because
+   * it is busy, as during a failover.
+   */
   private static boolean isInterruption(@Nullable GrpcStatus status) {
-    return status == null || status == GrpcStatus.OK || status == GrpcStatus.UNAVAILABLE;
+    return status == null
+        || status == GrpcStatus.OK
+        || status == GrpcStatus.UNAVAILABLE
+        || status == GrpcStatus.RESOURCE_EXHAUSTED;
   }
 
   @Override

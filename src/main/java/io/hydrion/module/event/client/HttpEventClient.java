@@ -257,7 +257,13 @@ final class HttpEventClient extends EventClient {
                     ? Future.succeededFuture(arrival(response))
                     : response
                         .body()
-                        .compose(body -> Future.failedFuture(refusal(response, body))));
+                        .compose(body -> Future.failedFuture(notOpened(response, body))));
+  }
+
+  /** Why a subscription was not opened. From 429 on, a status tells of a passing condition. */
+  private static Exception notOpened(HttpClientResponse response, Buffer body) {
+    Exception refusal = refusal(response, body);
+    return response.statusCode() < 429 ? new EventConnection.Refused(refusal) : refusal;
   }
 
   private static EventConnection<?> arrival(HttpClientResponse response) {

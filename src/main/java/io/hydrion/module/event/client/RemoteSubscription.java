@@ -3,7 +3,6 @@ package io.hydrion.module.event.client;
 import io.hydrion.module.event.Event;
 import io.hydrion.module.event.Selection;
 import io.hydrion.util.ThreadConfinement;
-import io.vertx.core.Context;
 import java.util.concurrent.Flow;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -20,7 +19,6 @@ final class RemoteSubscription implements Flow.Subscription {
 
   private final EventClient client;
   private final ThreadConfinement confinement = new ThreadConfinement();
-  private final Context loop;
   private final Flow.Subscriber<? super Event> subscriber;
   private final Consumer<RemoteSubscription> whenOver;
 
@@ -45,12 +43,13 @@ final class RemoteSubscription implements Flow.Subscription {
     this.subscriber = subscriber;
     this.whenOver = whenOver;
     next = which;
-    loop = client.loop;
   }
 
   void start() {
     subscriber.onSubscribe(this);
-    loop.runOnContext(any -> connect());
+    if (!client.execute(this::connect)) {
+      fail(EventClient.closed());
+    }
   }
 
   // ---- the connection
@@ -64,10 +63,12 @@ final class RemoteSubscription implements Flow.Subscription {
               opened -> {
                 if (opened.succeeded()) {
                   begin(opened.result());
+                } else if (opened.cause() instanceof EventConnection.Refused refused) {
+                  fail(refused.reason);
                 } else if (wasConnected) {
                   connectLater();
                 } else {
-                  fail(opened.cause());
+                  fail(EventClient.known(opened.cause()));
                 }
               });
     }
@@ -111,8 +112,8 @@ final class RemoteSubscription implements Flow.Subscription {
 
   @Override
   public void request(long count) {
-    loop.runOnContext(
-        any -> {
+    client.execute(
+        () -> {
           if (count < 1) {
             fail(new IllegalArgumentException("requested: " + count));
           } else {
@@ -139,7 +140,11 @@ final class RemoteSubscription implements Flow.Subscription {
       next = next.after(event);
       wasDeletion = event.isDeletion();
       wanted--;
-      subscriber.onNext(event);
+      try {
+        subscriber.onNext(event);
+      } catch (RuntimeException e) {
+        fail(e);
+      }
     }
     ask();
   }
@@ -174,13 +179,13 @@ final class RemoteSubscription implements Flow.Subscription {
 
   private void fail(Throwable failure) {
     if (stop()) {
-      subscriber.onError(EventClient.known(failure));
+      subscriber.onError(failure);
     }
   }
 
   void complete() {
-    loop.runOnContext(
-        any -> {
+    client.execute(
+        () -> {
           if (stop()) {
             subscriber.onComplete();
           }
@@ -189,6 +194,6 @@ final class RemoteSubscription implements Flow.Subscription {
 
   @Override
   public void cancel() {
-    loop.runOnContext(any -> stop());
+    client.execute(this::stop);
   }
 }

@@ -38,6 +38,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.Timeout.ThreadMode;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that the event store client behaves the same over HTTP and gRPC. */
@@ -79,6 +80,7 @@ class EventClientTest {
     private final long first;
     private Flow.Subscription subscription;
     private Throwable error;
+    private RuntimeException bug;
 
     Listener(long first) {
       this.first = first;
@@ -92,6 +94,9 @@ class EventClientTest {
 
     @Override
     public void onNext(Event event) {
+      if (bug != null) {
+        throw bug;
+      }
       heard.add(text(event));
     }
 
@@ -338,14 +343,91 @@ class EventClientTest {
     }
   }
 
+  @ParameterizedTest
+  @CsvSource({
+    "http, -@all, NOPERM",
+    "grpc, -@all, NOPERM",
+    "http, resetpass, WRONGPASS",
+    "grpc, resetpass, WRONGPASS"
+  })
+  void subscription_failsWhenItIsRefusedAfterARestart(
+      String scheme, String rule, String error, @TempDir Path directory) throws Exception {
+    Listener listener = new Listener(Long.MAX_VALUE);
+    String user = "user x on >p ~* +@all";
+    Hydrion server = Hydrion.start(config(directory, 0).line(user).build());
+    int port = server.httpPort();
+    try (EventClient client = EventClient.open(URI.create(scheme + "://x:p@127.0.0.1:" + port))) {
+      client.append("a", event("1"), 0).join();
+      client.subscribe(Selection.all(0)).subscribe(listener);
+      assertThat(listener.next()).isEqualTo("0 a/0");
+      server.close();
+      server = Hydrion.start(config(directory, port).line(user + " " + rule).build());
+      assertThat(listener.next()).isEqualTo("failed");
+      assertThat(listener.error).hasMessageContaining(error);
+    } finally {
+      server.close();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"http", "grpc"})
+  void subscriberThatThrows_isToldThatItsSubscriptionHasEnded(String scheme) throws Exception {
+    Listener listener = new Listener(Long.MAX_VALUE);
+    listener.bug = new IllegalArgumentException("a bug");
+    try (HttpServerFixture http = new HttpServerFixture();
+        EventClient client = EventClient.open(uri(scheme, http.server.httpPort()))) {
+      client.append("a", event("1"), 0).join();
+      client.subscribe(Selection.all(0)).subscribe(listener);
+      assertThat(listener.next()).isEqualTo("failed");
+      assertThat(listener.error).isSameAs(listener.bug);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"http", "grpc"})
+  void client_mayBeClosedByACallback_andAgain(String scheme) throws Exception {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      EventClient client = EventClient.open(uri(scheme, http.server.httpPort()));
+      Listener listener = new Listener(1);
+      client.subscribe(Selection.all(0)).subscribe(listener);
+      http.server.client().call("CLIENT", "PAUSE", "100000", "WRITE");
+      CompletableFuture<?> closed =
+          client.append("a", event("1"), 0).handle((where, failure) -> 0).thenRun(client::close);
+      http.server.client().call("CLIENT", "UNPAUSE");
+      closed.get(WAIT_SECONDS, TimeUnit.SECONDS);
+      client.close();
+      assertThat(listener.heard).last().isEqualTo("complete");
+      listener.subscription.cancel();
+      assertThat(failure(client.read(Selection.all(0), 1))).isInstanceOf(IOException.class);
+    }
+  }
+
+  @Test
+  void selectionWithHalfASurrogatePair_isRefused_insteadOfReadingAnotherStream() {
+    try (EventClient client = EventClient.open(uri("http", 1))) {
+      for (Selection which :
+          List.of(
+              Selection.stream("\ud800", 0),
+              Selection.all(0).withPrefix("\ud800"),
+              Selection.all(0).ofTypes(List.of("\ud800")))) {
+        assertThatThrownBy(() -> client.read(which, 1))
+            .isInstanceOf(IllegalArgumentException.class);
+        assertThatThrownBy(() -> client.subscribe(which))
+            .isInstanceOf(IllegalArgumentException.class);
+      }
+    }
+  }
+
   private static Hydrion start(Path directory, int httpPort) {
-    return Hydrion.start(
-        Config.builder()
-            .port(0)
-            .bind("127.0.0.1")
-            .httpPort(httpPort)
-            .set("dir", directory.toString())
-            .build());
+    return Hydrion.start(config(directory, httpPort).build());
+  }
+
+  private static Config.Builder config(Path directory, int httpPort) {
+    return Config.builder()
+        .port(0)
+        .bind("127.0.0.1")
+        .httpPort(httpPort)
+        .set("dir", directory.toString());
   }
 
   @ParameterizedTest
