@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.module.event.AppendResult;
 import io.hydrion.module.event.segment.Digest;
 import io.hydrion.module.event.segment.EventSegment;
+import io.hydrion.module.event.segment.EventSegments;
 import io.hydrion.module.event.segment.OpenFiles;
 import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.util.io.Disk;
@@ -102,15 +103,7 @@ public final class EventIndex {
     for (String name : names()) {
       Path path = directory.resolve(name);
       IndexFile file = open(path);
-      // An index that extends beyond the event log means that events were lost, because events are
-      // synced before their index.
-      if (file != null && file.end() > logEnd) {
-        throw new LogDamageException(
-            name,
-            -1,
-            "The events from position %s on are missing. Restore them, or delete %s to go on without them"
-                .formatted(logEnd, path));
-      }
+      EventSegments.requireIndexed(path, file == null ? 0 : file.end(), logEnd);
       if (file != null
           && file.first() == end
           && (sharedSeed == null || sharedSeed.equals(file.seed()))) {

@@ -17,6 +17,8 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * Checks the files of a closed event store, and rewrites damaged ones with their intact records. If
@@ -29,6 +31,9 @@ public final class EventRepair implements Closeable {
    * log from being reused.
    */
   private static final byte[] FILLER = Bytes.of("$repair");
+
+  /** Matches the name of an index file. Group 1 captures the position at which it ends. */
+  private static final Pattern INDEX = Pattern.compile("\\d+-0*(\\d{1,18})\\.index");
 
   private static final int COPY_BYTES = 64 * 1024;
 
@@ -68,6 +73,12 @@ public final class EventRepair implements Closeable {
    * @throws LogDamageException for damage that can't be repaired
    */
   public boolean check() throws IOException {
+    // List the index first, because a running server may add to it.
+    List<Matcher> indexes =
+        disk.list(segments.directory()).stream()
+            .map(INDEX::matcher)
+            .filter(Matcher::matches)
+            .toList();
     end = segments.open();
     for (EventSegment segment : segments.list()) {
       long offset = segments.findDamage(segment);
@@ -77,6 +88,10 @@ public final class EventRepair implements Closeable {
       }
     }
     if (damaged.isEmpty()) {
+      for (Matcher index : indexes) {
+        EventSegments.requireIndexed(
+            segments.directory().resolve(index.group()), Long.parseLong(index.group(1)), end);
+      }
       report.accept("All " + segments.list().size() + " files are valid, up to position " + end);
     } else {
       findLosses();
@@ -162,12 +177,14 @@ public final class EventRepair implements Closeable {
   /** Rewrites the files that {@link #check} has found damaged, and keeps copies of them. */
   public void repair() throws IOException {
     for (String name : disk.list(segments.directory())) {
-      if (name.endsWith(".index")) { // delete the index files, which still refer to the lost events
+      if (INDEX
+          .matcher(name)
+          .matches()) { // delete the index files, which still refer to the lost events
         disk.delete(segments.directory().resolve(name));
       }
     }
     for (EventSegment old : damaged) {
-      Path copy = old.file().resolveSibling(old.file().getFileName() + ".damaged");
+      Path copy = old.file().resolveSibling(old.file().getFileName() + EventSegments.DAMAGED_COPY);
       copy(old.file(), copy);
       segments.replace(old, rewrite(old));
       report.accept("Rewrote " + old.file() + "; the original is " + copy.getFileName());

@@ -39,6 +39,9 @@ public final class EventSegments {
   /** The suffix of an empty marker file which records that a segment was found damaged. */
   private static final String MARK = ".bad";
 
+  /** The suffix of the copy that a repair keeps of a damaged segment. */
+  static final String DAMAGED_COPY = ".damaged";
+
   private final Disk disk;
   private final Path directory;
   private final OpenFiles files;
@@ -60,6 +63,21 @@ public final class EventSegments {
   /** Keeps other processes from the directory of a store until the result is closed. */
   public static Closeable lock(Disk disk, Path directory) throws IOException {
     return disk.lock(directory.resolve("events.lock"));
+  }
+
+  /**
+   * Throws if an index file extends beyond the event log. Events are synced before their index, so
+   * some have been lost.
+   */
+  public static void requireIndexed(Path index, long indexEnd, long logEnd)
+      throws LogDamageException {
+    if (indexEnd > logEnd) {
+      throw new LogDamageException(
+          String.valueOf(index.getFileName()),
+          -1,
+          "The events from position %s on are missing. Restore them, or delete %s to go on without them"
+              .formatted(logEnd, index));
+    }
   }
 
   /** Whether a file's name is that of a segment. */
@@ -242,7 +260,7 @@ public final class EventSegments {
           found != null
               && of(found.first()).first() == found.first()
               && of(found.first()).generation() > found.generation();
-      if (isReplaced || name.endsWith(EncryptedDisk.COPY_SUFFIX)) {
+      if (isReplaced || name.endsWith(DAMAGED_COPY) || name.endsWith(EncryptedDisk.COPY_SUFFIX)) {
         disk.delete(directory.resolve(name));
         files.forget(directory.resolve(name));
       }

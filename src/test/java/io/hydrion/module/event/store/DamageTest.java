@@ -114,6 +114,39 @@ class DamageTest {
   }
 
   @Test
+  void purge_deletesTheCopyThatARepairHasKept() throws IOException {
+    test.append("private", "secret");
+    test.append("hit", "lost");
+    test.append("hit", "last");
+    test.store.close();
+    damage(Bytes.string(test.disk.bytes(FILE)).indexOf("data of lost"), 1);
+    repair();
+    test.done(test.store.delete("private", 1));
+
+    test.done(test.store.purge());
+
+    for (String name : test.disk.list(TestStore.DIR)) {
+      String content = Bytes.string(test.disk.bytes(TestStore.DIR.resolve(name)));
+      assertThat(content.contains("data of secret")).as(name).isFalse();
+    }
+  }
+
+  @Test
+  void check_findsThatTheEndIsMissing_asTheStoreDoes() throws IOException {
+    test.append("a", "first");
+    test.append("a", "second");
+    test.store.close();
+    byte[] bytes = test.disk.bytes(FILE);
+    test.disk.put(FILE, Bytes.copy(bytes, 0, Bytes.string(bytes).indexOf("data of second")));
+
+    try (EventRepair repair = new EventRepair(test.disk, TestStore.DIR, line -> {})) {
+      assertThatThrownBy(repair::check).hasMessageContaining("from position 1 on are missing");
+    }
+    assertThatThrownBy(() -> test.open(SyncPolicy.everyWrite()))
+        .hasMessageContaining("from position 1 on are missing");
+  }
+
+  @Test
   void damageThatTheIndexCovers_allowsAppends_alsoAfterACrash() throws IOException {
     test.append("hit", "lost");
     test.append("well", "0");
