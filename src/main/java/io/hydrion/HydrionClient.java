@@ -212,7 +212,7 @@ public final class HydrionClient implements AutoCloseable {
 
   /**
    * Returns the next message of a subscription ({@code [type, channel, payload]}), or null after
-   * the timeout.
+   * the timeout. Only the newest 10,000 messages that have not been fetched are kept.
    */
   public @Nullable Object message(long timeoutMillis) throws InterruptedException {
     return messages.poll(timeoutMillis, TimeUnit.MILLISECONDS);
