@@ -1,5 +1,6 @@
 package io.hydrion.cli;
 
+import io.hydrion.module.event.group.PassedVersions;
 import io.hydrion.module.event.segment.EventRepair;
 import io.hydrion.module.event.segment.EventSegments;
 import io.hydrion.persistence.aof.AofDirectory;
@@ -160,7 +161,10 @@ public final class CheckLog extends Tool {
     try (Closeable unused = fixes ? EventSegments.lock(disk, directory) : () -> {};
         EventRepair events =
             new EventRepair(
-                fixes ? disk : new ReadOnlyDisk(disk), directory, line -> out.print(line + "\n"))) {
+                fixes ? disk : new ReadOnlyDisk(disk),
+                directory,
+                new PassedVersions(),
+                line -> out.print(line + "\n"))) {
       if (events.check()) {
         return 0;
       }

@@ -2,6 +2,8 @@ package io.hydrion.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.Hydrion;
+import io.hydrion.config.Config;
 import io.hydrion.persistence.aof.AofDirectory;
 import io.hydrion.persistence.log.AppendLog;
 import io.hydrion.persistence.log.FsyncPolicy;
@@ -12,6 +14,7 @@ import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.rdb.RdbWriter;
 import io.hydrion.persistence.wal.WalDirectory;
 import io.hydrion.server.http.HttpServerFixture;
+import io.hydrion.testing.EventFiles;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.UnixPrintStream;
 import io.hydrion.util.Bytes;
@@ -31,6 +34,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class CheckLogTest {
@@ -217,6 +221,39 @@ class CheckLogTest {
       assertThat(http.get("/streams/a").lines()).hasSize(2);
       assertThat(http.get("/ready")).startsWith("200 ");
     }
+  }
+
+  /** Runs EVENT commands, separated by semicolons, on a new server; returns the last reply. */
+  private Object runEventCommands(String commands) {
+    Config config = Config.builder().port(0).bind("127.0.0.1").set("dir", dir.toString()).build();
+    try (Hydrion server = Hydrion.start(config)) {
+      return Stream.of(commands.split(";", -1))
+          .map(command -> server.client().call(("EVENT." + command).split(" ")))
+          .toList()
+          .getLast();
+    }
+  }
+
+  @Integration
+  @ParameterizedTest
+  @CsvSource({
+    "RETAIN s MAXCOUNT 9;APPEND s third, 3",
+    "SNAPSHOT SAVE s 0 state;APPEND s third, 3",
+    "SNAPSHOT DELETE s;APPEND s third, 3",
+    "SNAPSHOT SAVE s 1 state, 2",
+    "DELETE s, 2",
+    "GROUP CREATE g STREAM s FROM $, 2",
+    "GROUP CREATE g STREAM s FROM 0;READGROUP g c;ACK g c 0 1, 2",
+    "GROUP CREATE g FROM 0;READGROUP g c COUNT 1;APPEND t x;READGROUP g d, 2"
+  })
+  void lostEvent_keepsItsVersion_whicheverRecordFollows(String commands, long nextVersion)
+      throws IOException {
+    runEventCommands("APPEND s first;APPEND s victim;" + commands + ";APPEND t last");
+    EventFiles.damage(dir, "victim");
+
+    assertThat(run("y", dir.resolve("events").toString(), "--fix")).as(printed).isZero();
+
+    assertThat(((List<?>) runEventCommands("APPEND s new")).getLast()).isEqualTo(nextVersion);
   }
 
   @Test

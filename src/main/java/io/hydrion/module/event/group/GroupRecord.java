@@ -122,6 +122,17 @@ final class GroupRecord {
     }
   }
 
+  /** Reads a change without the records before it, so the result has only what it mentions. */
+  static GroupState readChange(GroupSettings settings, byte[] change) throws IOException {
+    GroupState state = new GroupState(settings);
+    try {
+      apply(ByteBuffer.wrap(change), state);
+      return state;
+    } catch (BufferUnderflowException | IndexOutOfBoundsException | IllegalArgumentException e) {
+      throw new InvalidException(e);
+    }
+  }
+
   private static void apply(ByteBuffer in, GroupState state) {
     Lease lease = new Lease("", 0, 0, false);
     while (in.hasRemaining()) {

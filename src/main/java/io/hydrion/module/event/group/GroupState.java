@@ -190,6 +190,21 @@ final class GroupState {
     return ready.isEmpty() ? null : ready.getFirst();
   }
 
+  /** For each event stream, the version after the last one that this state refers to. */
+  Map<String, Long> passedVersions() {
+    Map<String, Long> passed = new HashMap<>();
+    String stream = settings.stream();
+    if (stream != null) {
+      passed.put(stream, cursor);
+    }
+    Stream.concat(pending.values().stream(), parked.values().stream())
+        .forEach(event -> passed.merge(event.stream(), event.version() + 1, Math::max));
+    for (StreamQueue queue : queues.values()) {
+      queue.backlog.ranges().values().forEach(to -> passed.merge(queue.stream, to, Math::max));
+    }
+    return passed;
+  }
+
   /** Whether an event stream has pending events or a backlog. */
   boolean isBusy(String stream) {
     return queues.containsKey(stream);

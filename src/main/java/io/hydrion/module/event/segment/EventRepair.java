@@ -1,5 +1,6 @@
 package io.hydrion.module.event.segment;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.hydrion.module.event.AppendResult;
 import io.hydrion.module.event.segment.EventRecord.Content;
 import io.hydrion.module.event.segment.EventRecord.Kind;
@@ -17,6 +18,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -40,9 +42,12 @@ public final class EventRepair implements Closeable {
   /** An event stream's next version and last position, as of the records scanned so far. */
   private record Progress(long nextVersion, long lastPosition) {}
 
+  private static final Progress START = new Progress(0, -1);
+
   private final Disk disk;
   private final OpenFiles files;
   private final EventSegments segments;
+  private final Function<EventRecord, Map<String, Long>> passedVersions;
   private final Consumer<String> report;
   private final List<EventSegment> damaged = new ArrayList<>();
 
@@ -57,9 +62,16 @@ public final class EventRepair implements Closeable {
 
   /**
    * @param disk the disk to use; a torn final write is truncated, as when the store is opened
+   * @param passedVersions takes the records of consumer groups in order, and returns for each event
+   *     stream the version before which the group has passed its events
    * @param report receives messages for the administrator
    */
-  public EventRepair(Disk disk, Path directory, Consumer<String> report) {
+  public EventRepair(
+      Disk disk,
+      Path directory,
+      Function<EventRecord, Map<String, Long>> passedVersions,
+      Consumer<String> report) {
+    this.passedVersions = passedVersions;
     this.disk = disk;
     this.report = report;
     files = new OpenFiles(disk);
@@ -101,6 +113,7 @@ public final class EventRepair implements Closeable {
 
   private void findLosses() throws IOException {
     Map<String, Progress> streams = new HashMap<>();
+    Map<String, Long> passed = new TreeMap<>();
     RecordCursor cursor = new RecordCursor(segments, end);
     cursor.seek(0);
     while (true) {
@@ -116,6 +129,15 @@ public final class EventRepair implements Closeable {
         continue;
       }
       follow(cursor.record(), streams);
+      if (cursor.record().kind() == Kind.GROUP) {
+        passedVersions
+            .apply(cursor.record())
+            .forEach((stream, version) -> passed.merge(stream, version, Math::max));
+      }
+    }
+    // A group would skip a new event that reused the version of a stream's lost last event.
+    for (Map.Entry<String, Long> each : passed.entrySet()) {
+      fill(each.getKey(), streams.getOrDefault(each.getKey(), START), each.getValue());
     }
     if (!lost.isEmpty()) {
       report.accept(
@@ -134,31 +156,47 @@ public final class EventRepair implements Closeable {
    */
   private void follow(EventRecord record, Map<String, Progress> streams) throws IOException {
     String name = record.streamName();
-    Progress known = streams.getOrDefault(name, new Progress(0, -1));
-    boolean isEvent = record.kind() == Kind.EVENT || record.kind() == Kind.ERASED;
+    Progress known = streams.getOrDefault(name, START);
     long needed =
         switch (record.kind()) {
           case EVENT, ERASED, DELETION -> record.version();
           case SNAPSHOT -> Math.max(known.nextVersion, record.version() + 1);
-          case NO_SNAPSHOT, RESET, RETENTION, GROUP -> known.nextVersion;
+          case RETENTION -> Math.max(known.nextVersion, record.version());
+          case NO_SNAPSHOT, RESET, GROUP -> known.nextVersion;
         };
+    Progress filled = fill(name, known, needed);
+    if (filled.nextVersion != needed) {
+      throw new LogDamageException("", -1, "The versions of " + shown(name) + " do not fit");
+    }
+    streams.put(
+        name,
+        switch (record.kind()) {
+          case EVENT, ERASED -> new Progress(needed + 1, record.position());
+          case DELETION -> new Progress(needed, record.position());
+          case RESET -> new Progress(0, record.position());
+          // These do not tell the next version, so a lost event may still precede them.
+          case SNAPSHOT, NO_SNAPSHOT, RETENTION, GROUP -> filled;
+        });
+  }
+
+  /** Creates placeholders for the versions before one, as long as there are lost positions. */
+  @CanIgnoreReturnValue
+  private Progress fill(String stream, Progress known, long needed) throws IOException {
     long position = known.lastPosition;
-    for (long version = known.nextVersion; version != needed; version++) {
-      Map.Entry<Long, Long> range = lost.higherEntry(position + 1);
-      if (range == null || version > needed) {
-        throw new LogDamageException("", -1, "The versions of " + shown(name) + " do not fit");
-      }
+    long version = known.nextVersion;
+    for (Map.Entry<Long, Long> range;
+        version < needed && (range = lost.higherEntry(position + 1)) != null;
+        version++) {
       position = range.getValue();
       if (position + 1 == range.getKey()) {
         lost.remove(range.getKey());
       } else {
         lost.put(range.getKey(), position + 1);
       }
-      replace(position, Kind.ERASED, record.streamBytes(), version);
-      report.accept("Version " + version + " of " + shown(name) + " is lost");
+      replace(position, Kind.ERASED, Bytes.utf8(stream), version);
+      report.accept("Version " + version + " of " + shown(stream) + " is lost");
     }
-    long next = record.kind() == Kind.RESET ? 0 : needed + (isEvent ? 1 : 0);
-    streams.put(name, new Progress(next, record.position()));
+    return new Progress(version, position);
   }
 
   private static String shown(String stream) {

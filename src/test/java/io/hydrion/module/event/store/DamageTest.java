@@ -8,6 +8,7 @@ import io.hydrion.module.event.NewEvent;
 import io.hydrion.module.event.Retention;
 import io.hydrion.module.event.Selection;
 import io.hydrion.module.event.SyncPolicy;
+import io.hydrion.module.event.group.PassedVersions;
 import io.hydrion.module.event.segment.DiskHealth;
 import io.hydrion.module.event.segment.EventRepair;
 import io.hydrion.persistence.log.LogDamageException;
@@ -46,7 +47,8 @@ class DamageTest {
   private List<String> repair() throws IOException {
     test.store.close();
     List<String> report = new ArrayList<>();
-    try (EventRepair repair = new EventRepair(test.disk, TestStore.DIR, report::add)) {
+    try (EventRepair repair =
+        new EventRepair(test.disk, TestStore.DIR, new PassedVersions(), report::add)) {
       assertThat(repair.check()).isFalse();
       repair.repair();
     }
@@ -114,6 +116,22 @@ class DamageTest {
   }
 
   @Test
+  void lostLastEventThatHadExpired_keepsItsVersion() throws IOException {
+    test.append("a", "first");
+    test.append("a", "lost");
+    test.done(test.store.setRetention("a", new Retention(0, 1000)));
+    test.clock.advanceMillis(2000);
+    test.done(test.store.setRetention("a", Retention.NONE));
+    test.store.close();
+    damage(Bytes.string(test.disk.bytes(FILE)).indexOf("data of lost"), 1);
+    repair();
+
+    assertThat(test.append("a", "new").version()).isEqualTo(2);
+
+    assertThat(read("a")).last().asString().endsWith("a/2 new");
+  }
+
+  @Test
   void purge_deletesTheCopyThatARepairHasKept() throws IOException {
     test.append("private", "secret");
     test.append("hit", "lost");
@@ -139,7 +157,8 @@ class DamageTest {
     byte[] bytes = test.disk.bytes(FILE);
     test.disk.put(FILE, Bytes.copy(bytes, 0, Bytes.string(bytes).indexOf("data of second")));
 
-    try (EventRepair repair = new EventRepair(test.disk, TestStore.DIR, line -> {})) {
+    try (EventRepair repair =
+        new EventRepair(test.disk, TestStore.DIR, new PassedVersions(), line -> {})) {
       assertThatThrownBy(repair::check).hasMessageContaining("from position 1 on are missing");
     }
     assertThatThrownBy(() -> test.open(SyncPolicy.everyWrite()))

@@ -13,6 +13,7 @@ import io.hydrion.module.event.group.EventGroups;
 import io.hydrion.module.event.group.EventGroups.Delivery;
 import io.hydrion.module.event.group.GroupSettings;
 import io.hydrion.module.event.group.GroupStatus;
+import io.hydrion.module.event.group.PassedVersions;
 import io.hydrion.module.event.segment.EventRepair;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
@@ -744,7 +745,8 @@ class EventGroupsTest {
     byte[] bytes = test.disk.bytes(file);
     bytes[Bytes.string(bytes).indexOf("victim")]++;
     test.disk.put(file, bytes);
-    try (EventRepair repair = new EventRepair(test.disk, TestStore.DIR, line -> {})) {
+    try (EventRepair repair =
+        new EventRepair(test.disk, TestStore.DIR, new PassedVersions(), line -> {})) {
       assertThat(repair.check()).isFalse();
       repair.repair();
     }
