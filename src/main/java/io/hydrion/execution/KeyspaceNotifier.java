@@ -25,6 +25,18 @@ final class KeyspaceNotifier {
    * locks are still held.
    */
   void publish(Worker worker, List<PostCommandTasks.Notice> notices) {
+    int messages = 0;
+    for (PostCommandTasks.Notice notice : notices) {
+      messages += notice instanceof PostCommandTasks.Message ? 1 : 0;
+    }
+    if (messages > 1) {
+      pubSub.publishTogether(() -> publishEach(worker, notices));
+    } else {
+      publishEach(worker, notices);
+    }
+  }
+
+  private void publishEach(Worker worker, List<PostCommandTasks.Notice> notices) {
     for (PostCommandTasks.Notice notice : notices) {
       switch (notice) {
         case PostCommandTasks.Event event -> publish(worker, event);

@@ -159,6 +159,30 @@ class CommitOrderTest {
     assertThat(inParallel(tasks)).containsOnly(expected);
   }
 
+  /** The scripts share no key, so they run in parallel. */
+  @Test
+  void messagesOfAScript_arriveWithNoOtherMessageBetweenThem() throws Exception {
+    int parts = 20;
+    String script =
+        LONG + "for i = 1, " + parts + " do redis.call('publish', 'ch' .. i % 2, i) end";
+    try (TestSocket subscriber = new TestSocket(server.port())) {
+      subscriber.call("PSUBSCRIBE", "ch*");
+      inParallel(
+          List.of(
+              writer("EVAL|" + script + "|1|a"),
+              writer("EVAL|" + script + "|1|b"),
+              writer("PUBLISH|ch0|0")));
+      int next = 1;
+      for (Object message : subscriber.read(ROUNDS * (2 * parts + 1))) {
+        int part = Integer.parseInt(((List<?>) message).get(3).toString());
+        if (part != 0 || next != 1) {
+          assertThat(part).isEqualTo(next);
+          next = next % parts + 1;
+        }
+      }
+    }
+  }
+
   @Test
   void ownMessage_followsTheReply_ofALongScript() throws IOException {
     try (TestSocket client = new TestSocket(server.port())) {

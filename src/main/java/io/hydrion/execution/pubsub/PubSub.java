@@ -252,6 +252,21 @@ public final class PubSub {
     return publish(messenger, kind, channel, message, to -> !to.isSentinel());
   }
 
+  /** Runs a task that publishes several messages, so that no other message comes between them. */
+  public void publishTogether(Runnable task) {
+    underLocks(clients() == 0 ? LOCKS : 0, task);
+  }
+
+  private void underLocks(int first, Runnable task) {
+    if (first == LOCKS) {
+      task.run();
+      return;
+    }
+    synchronized (locks[first]) {
+      underLocks(first + 1, task);
+    }
+  }
+
   /**
    * Sends another node the keyspace notifications of changes that originate on this node, until it
    * disconnects.
