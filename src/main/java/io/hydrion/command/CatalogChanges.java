@@ -71,6 +71,9 @@ public final class CatalogChanges {
       Catalog catalog = request.keyspace().catalog();
       List<CatalogEntry> next = checked.apply(catalog.entries());
       request.worker().keyChanges().deliver();
+      if (request.isNested()) {
+        catalog.beginCompoundChange();
+      }
       catalog.replace(next);
       request.propagation().logAsSent();
       request.propagation().countChanges(1);

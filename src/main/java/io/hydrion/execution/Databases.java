@@ -35,6 +35,9 @@ public final class Databases {
       }
       allReady(worker, i, db.index());
     }
+    if (worker.isNested()) {
+      keyspace.catalog().beginCompoundChange();
+    }
     keyspace.catalog().flush(db.index());
     listeners.keysReplaced(Replacement.FLUSH, db.signals());
   }

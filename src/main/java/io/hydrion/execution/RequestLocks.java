@@ -8,6 +8,7 @@ import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ShardBusyException;
 import io.hydrion.store.ShardLocks;
+import io.hydrion.store.catalog.Catalog;
 import io.hydrion.util.ByteKey;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -67,6 +68,30 @@ public final class RequestLocks {
       return task.get();
     } finally {
       worker.locks().release();
+    }
+  }
+
+  /**
+   * Reads the {@link Catalog}, or what follows it, so that another client's transaction or script
+   * is not seen half done. This takes a lock only if one of them has changed the catalog since the
+   * last such read. The handler starts over if it has to wait.
+   *
+   * @param read has no side effects, since it may run twice
+   */
+  public <T extends @Nullable Object> T readCatalog(Supplier<T> read) {
+    Catalog catalog = request.keyspace().catalog();
+    long ended = catalog.endedCompoundChanges();
+    T result = read.get();
+    // Whoever changes the catalog holds all shards, so any one of them excludes other clients.
+    if (catalog.compoundChanges() == ended || worker.locks().held() != 0) {
+      return result;
+    }
+    beginStep(0);
+    try {
+      catalog.endCompoundChanges();
+      return read.get();
+    } finally {
+      endStep(0);
     }
   }
 

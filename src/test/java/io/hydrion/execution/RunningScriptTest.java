@@ -109,6 +109,79 @@ class RunningScriptTest {
     }
   }
 
+  /** Each transaction removes a definition, and ends by putting it back. */
+  @ParameterizedTest
+  @CsvSource({
+    "FT.ALIASDEL alias, FT.ALIASADD alias index",
+    "FT.DROPINDEX index, FT.CREATE index SCHEMA t TAG; FT.ALIASADD alias index",
+    "FT.DICTDEL words one, FT.DICTADD words one",
+    "FLUSHALL, FT.CREATE index SCHEMA t TAG; FT.ALIASADD alias index; FT.DICTADD words one",
+    "FUNCTION FLUSH, PING"
+  })
+  void readersOfDefinitions_doNotSeeTheMiddleOfATransaction(String remove, String restore)
+      throws Exception {
+    List<String> reads =
+        List.of(
+            "FT.SEARCH alias *",
+            "FT.AGGREGATE alias *",
+            "FT.TAGVALS alias t",
+            "FT.EXPLAIN alias *",
+            "FT.ALIASLIST index",
+            "FT._LIST",
+            "FT.DICTDUMP words",
+            "FUNCTION LIST",
+            "FUNCTION DUMP");
+    String library = "#!lua name=lib\nredis.register_function('f', function() return 1 end)";
+    String[] load = {"FUNCTION", "LOAD", "REPLACE", library};
+    try (GatedServer server = new GatedServer(directory)) {
+      server.run("FT.CREATE index SCHEMA t TAG");
+      server.run("FT.ALIASADD alias index");
+      server.run("FT.DICTADD words one");
+      server.control.call(load);
+      List<String> before = new ArrayList<>();
+      for (String read : reads) {
+        before.add(server.run(read));
+      }
+      Gate gate = server.closeScriptGate();
+      TestSocket client = server.send("MULTI", remove);
+      client.send(new String[] {"EVAL", WAIT, "0"}, load);
+      client.send(GatedServer.words((restore + "; EXEC").split("; ")));
+      gate.awaitReached();
+      List<TestSocket> readers = new ArrayList<>();
+      for (String read : reads) {
+        readers.add(server.send(read));
+      }
+      server.awaitLoop();
+      gate.open();
+
+      List<String> during = new ArrayList<>();
+      for (TestSocket reader : readers) {
+        during.add(String.valueOf(reader.read()));
+      }
+      assertThat(during).isEqualTo(before).noneMatch(reply -> reply.startsWith("-"));
+    }
+  }
+
+  /** Clients load a script in the transaction that calls it, so that the call cannot fail. */
+  @Test
+  void scriptFlush_waitsForATransactionThatHasLoadedAScript() throws Exception {
+    try (GatedServer server = new GatedServer(directory)) {
+      String sha = server.run("SCRIPT LOAD return(7)");
+      Gate gate = server.closeScriptGate();
+      TestSocket client = server.send("MULTI", "SCRIPT LOAD return(7)");
+      client.send(new String[] {"EVAL", WAIT + "return 1", "0"});
+      client.send(GatedServer.words("EVALSHA " + sha + " 0", "EXEC"));
+      gate.awaitReached();
+      TestSocket operator = server.send("SCRIPT FLUSH");
+      server.awaitLoop();
+      gate.open();
+
+      assertThat(client.read(5).getLast()).isEqualTo(List.of(sha, 1L, 7L));
+      assertThat(operator.read()).isEqualTo("OK");
+      assertThat(server.run("SCRIPT EXISTS " + sha)).isEqualTo("[0]");
+    }
+  }
+
   /** A client in RESP2 would take an earlier message for the reply to EXEC. */
   @ParameterizedTest
   @CsvSource({

@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -75,6 +76,32 @@ public final class Catalog {
 
   @GuardedBy("this")
   private boolean isShared;
+
+  private final AtomicLong compoundChanges = new AtomicLong();
+  private volatile long endedCompoundChanges;
+
+  /**
+   * Announces a change by a transaction or script, which keeps the locks of all shards until it
+   * ends.
+   */
+  public void beginCompoundChange() {
+    compoundChanges.incrementAndGet();
+  }
+
+  /** Records that no such change is in progress. The caller holds the lock of any shard. */
+  public void endCompoundChanges() {
+    endedCompoundChanges = compoundChanges.get();
+  }
+
+  /** How many changes transactions and scripts have begun. */
+  public long compoundChanges() {
+    return compoundChanges.get();
+  }
+
+  /** How many of the {@link #compoundChanges} are known to have ended. */
+  public long endedCompoundChanges() {
+    return endedCompoundChanges;
+  }
 
   /** All catalog entries, sorted by database and then by name. */
   public List<CatalogEntry> entries() {

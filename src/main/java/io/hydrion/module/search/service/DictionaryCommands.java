@@ -100,8 +100,7 @@ record DictionaryCommands(CatalogChanges changes) {
   private static void dump(Request request, RespWriter out) {
     Authorization.requireKey(Authorization.keys(request, false), Bytes.of(request.text(1)));
     List<String> terms =
-        SpellingDictionary.find(
-                request.keyspace().catalog().entries(), request.db().index(), request.text(1))
+        SpellingDictionary.find(Indexes.catalog(request), request.db().index(), request.text(1))
             .terms();
     out.set(terms.size());
     terms.forEach(term -> out.bulk(Bytes.of(term)));

@@ -120,11 +120,17 @@ final class Indexes implements KeyListener {
    * @throws CommandError unless the user may access all keys that the index could cover
    */
   @Nullable Registration find(Request request, String name, boolean writes) {
-    Registration found = byNameOrAlias.get(new Name(request.db().index(), name));
+    Name wanted = new Name(request.db().index(), name);
+    Registration found = request.locks().readCatalog(() -> byNameOrAlias.get(wanted));
     if (found != null) {
       requireAccess(request, found.prefixes, writes);
     }
     return found;
+  }
+
+  /** The catalog's entries, for a command that only reads them. */
+  static List<CatalogEntry> catalog(Request request) {
+    return request.locks().readCatalog(request.keyspace().catalog()::entries);
   }
 
   /** Returns whether the name matches neither an index nor an alias in the client's database. */

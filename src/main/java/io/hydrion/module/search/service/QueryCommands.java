@@ -170,7 +170,7 @@ final class QueryCommands {
 
   private static void list(Request request, RespWriter out) {
     List<String> names =
-        IndexCatalog.indexes(request.keyspace().catalog().entries()).stream()
+        IndexCatalog.indexes(Indexes.catalog(request)).stream()
             .filter(entry -> entry.database() == request.db().index())
             .map(CatalogEntry::name)
             .toList();
@@ -182,7 +182,7 @@ final class QueryCommands {
     String name = request.text(1);
     indexes.find(request, name, false); // checks the user's permissions
     List<String> aliases =
-        new IndexCatalog(request.keyspace().catalog().entries(), request.db().index(), false)
+        new IndexCatalog(Indexes.catalog(request), request.db().index(), false)
             .named(name)
             .map(IndexCatalog::aliases)
             .orElseThrow(
