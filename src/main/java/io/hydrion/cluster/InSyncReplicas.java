@@ -188,6 +188,12 @@ public final class InSyncReplicas {
   }
 
   private void updateLagDeadline(long now) {
+    Node self = view.self();
+    if (self != null && !self.isPrimary()) {
+      // A write that ends after a demotion never reaches the successor, however long it has taken.
+      flags.setLagDeadline(now);
+      return;
+    }
     flags.setLagDeadline(
         awaited().stream()
             .map(members::get)

@@ -130,6 +130,11 @@ public final class ReplicaAckTracker {
     return settings.get(MIN_REPLICAS_SYNC) > 0 || needsAll();
   }
 
+  /** Whether a write that begins now may have to wait for replicas when it ends. */
+  public boolean mayBeWanted() {
+    return settings.get(MIN_REPLICAS_SYNC) > 0 || settings.get(CLUSTER_ENABLED);
+  }
+
   private boolean needsAll() {
     return (settings.get(CLUSTER_ENABLED) && settings.get(CLUSTER_ACKS).equals("in-sync"))
         || flags.areReplicasLagging();

@@ -2,6 +2,7 @@ package io.hydrion.cluster;
 
 import static io.hydrion.cluster.TwoNodes.AWAIT_TIMEOUT;
 import static io.hydrion.cluster.TwoNodes.call;
+import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -31,6 +32,12 @@ import java.io.IOException;
 import java.lang.reflect.Proxy;
 import java.net.InetAddress;
 import java.net.Socket;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -627,6 +634,66 @@ class ReplicationGroupTest {
     change(new TopologyChange.Promote(replica.id, true, 0));
 
     assertThat(reply).succeedsWithin(AWAIT_TIMEOUT).asString().contains("UNCONFIRMED");
+  }
+
+  @Test
+  @Integration
+  void asynchronousScriptThatOutlivesADemotion_isUnconfirmed() throws IOException {
+    form("cluster-acks async", "min-replicas-sync-timeout 20", "busy-reply-threshold 600000");
+    String script = "redis.call('SET', 'k', 1) repeat until redis.call('PUBSUB', 'NUMPAT') > 0";
+    var client = keep(primary.server.newClient());
+    var reply =
+        CompletableFuture.supplyAsync(
+            () -> KeptServers.run(client, "EVAL", script, "0"), Thread::startVirtualThread);
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> primary.run("INFO commandstats").contains("cmdstat_set"));
+
+    demotePrimary();
+    wire(primary.port).send("PSUBSCRIBE end\r\n");
+
+    assertThat(reply).succeedsWithin(AWAIT_TIMEOUT).asString().contains("UNCONFIRMED");
+  }
+
+  @Test
+  @Integration
+  void asynchronousAppendThatOutlivesADemotion_isUnconfirmed() throws Exception {
+    directives.put("http-port", "" + TestPorts.free());
+    Member first = new Member("cluster-acks async", "min-replicas-sync-timeout 20");
+    directives.remove("http-port");
+    form(first, new Member());
+    HttpRequest append =
+        HttpRequest.newBuilder(
+                URI.create("http://127.0.0.1:" + primary.server.httpPort() + "/streams/a"))
+            .POST(BodyPublishers.ofString("{\"eventType\": \"late\", \"json\": 1}"))
+            .build();
+    HttpClient http = keep(HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build());
+    // Without a replica that may take over, the append has nobody to wait for when it begins.
+    change(new TopologyChange.InSync(primary.id, Set.of(), 0));
+    assertThat(primary.run("EVENT.APPEND a early")).doesNotContain("UNCONFIRMED");
+
+    CompletableFuture<HttpResponse<String>> response;
+    // The monitor stops the append between the disk and the replication stream.
+    synchronized (TestServers.engine(primary.server).replication().replicatedState()) {
+      response = http.sendAsync(append, BodyHandlers.ofString());
+      await().atMost(AWAIT_TIMEOUT).until(() -> primary.run("EVENT.READ a").contains("late"));
+      demotePrimary();
+    }
+
+    assertThat(response.get().body()).contains("UNCONFIRMED");
+  }
+
+  /** Replaces the primary without waiting for its running commands. */
+  private void demotePrimary() {
+    Cluster cluster = requireNonNull(TestServers.engine(primary.server).cluster());
+    Thread.startVirtualThread(() -> change(new TopologyChange.Promote(replica.id, true, 0)));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(
+            () ->
+                cluster.inSync().offset() < 0
+                    && !cluster.view().serves(0)
+                    && !requireNonNull(cluster.group()).isDemoting());
   }
 
   private void formWithAReplicaThatConfirmsNothing() throws IOException {

@@ -117,7 +117,7 @@ public final class EventReplication implements ReplicatedState {
    * retries. A conflict reveals a stream's state, so it waits like a read.
    */
   private CompletableFuture<AppendResult> confirm(CompletableFuture<AppendResult> written) {
-    if (!replication.ackTracker().isWanted()) {
+    if (!replication.ackTracker().mayBeWanted()) {
       return written;
     }
     return written
@@ -161,6 +161,10 @@ public final class EventReplication implements ReplicatedState {
   }
 
   private CompletableFuture<AppendResult> whenConfirmed(AppendResult where) {
+    // Ask only now: the replicas may have fallen behind, or taken over, while the disk was busy.
+    if (!replication.ackTracker().isWanted()) {
+      return CompletableFuture.completedFuture(where);
+    }
     CompletableFuture<AppendResult> result = new CompletableFuture<>();
     replication
         .ackTracker()
