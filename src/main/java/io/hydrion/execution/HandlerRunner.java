@@ -60,7 +60,7 @@ final class HandlerRunner {
     if (serverFlags.hasCommandHooks()) {
       worker.hasWritten |=
           worker.stats().dirty != changes
-              || (hasRun && out.errors() == errors && request.isWrite());
+              || (hasRun && out.errors() == errors && mayWrite(request));
       commitWithHooks(request, out, written, changes, hasRun);
     } else {
       assert !needsHooks(worker) || serverFlags.hasCommandHooks() : "enableCommandHooks is missing";
@@ -83,6 +83,12 @@ final class HandlerRunner {
       worker.stats().failed[command.id()]++;
     }
     time(worker, request, began, Math.max(0, out.drained() + out.length() - written));
+  }
+
+  /** Whether a call is a write, or runs a script that is not declared as read-only. */
+  private static boolean mayWrite(Request request) {
+    return request.hasFlag(
+        request.command().runsScript() ? CommandFlags.CHANGES : CommandFlags.WRITE);
   }
 
   /**

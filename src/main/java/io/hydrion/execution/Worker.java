@@ -125,8 +125,9 @@ public final class Worker implements MessageSender {
   boolean hasReadAsPrimary;
 
   /**
-   * Whether the running command, or one nested in it, has changed data or is a successful write. A
-   * write that changes nothing counts, because it may be the retry of an unconfirmed one.
+   * Whether the running command, or one nested in it, has changed data or may have done so. A
+   * successful write or script that changes nothing counts, because it may be the retry of an
+   * unconfirmed one.
    */
   boolean hasWritten;
 

@@ -119,6 +119,7 @@ class ConfirmedRepliesTest {
               "HSETNX h f a",
               "DEL k",
               "EVAL return(redis.call('SADD','s','b')) 0",
+              "EVAL return(redis.call('EXISTS','once')==1)or(redis.call('INCR','once')) 0",
               "FLUSHDB")) {
         assertThat(client.call(write.split(" "))).as(write).isEqualTo(ERROR);
         assertThat(client.call(write.split(" "))).as(write + " again").isEqualTo(ERROR);
@@ -130,7 +131,10 @@ class ConfirmedRepliesTest {
           .hasMessageContaining("UNCONFIRMED");
 
       assertThat(client.call("SET", "k", "a", "NONSENSE")).startsWith("-ERR syntax");
-      assertThat(client.call("EVAL", "return redis.call('EXISTS', 'k')", "0")).isEqualTo(":0\r\n");
+      assertThat(client.call("EVAL_RO", "return redis.call('EXISTS', 'k')", "0"))
+          .isEqualTo(":0\r\n");
+      assertThat(client.call("EVAL", "#!lua flags=no-writes\nreturn 1", "0")).isEqualTo(":1\r\n");
+      assertThat(client.call("PUBLISH", "channel", "text")).isEqualTo(":0\r\n");
     }
   }
 
