@@ -6,16 +6,27 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.execution.session.PendingReplies;
+import io.hydrion.protocol.Replies;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.LogLines;
 import io.hydrion.testing.RawSocket;
+import io.hydrion.testing.TestPorts;
+import io.hydrion.testing.WireClient;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
@@ -135,6 +146,49 @@ class ConfirmedRepliesTest {
           .isEqualTo(":0\r\n");
       assertThat(client.call("EVAL", "#!lua flags=no-writes\nreturn 1", "0")).isEqualTo(":1\r\n");
       assertThat(client.call("PUBLISH", "channel", "text")).isEqualTo(":0\r\n");
+    }
+  }
+
+  /** A long reply leaves its buffer in parts, before it is known to need a confirmation. */
+  @Integration
+  @ParameterizedTest
+  @ValueSource(ints = {1, 40, 50_000})
+  void longReplyThatNobodyConfirms_isNeverDelivered(int elements) throws Exception {
+    start("http-port", "" + TestPorts.free(), "min-replicas-sync-timeout", "1");
+    List<String> push = new ArrayList<>(List.of("RPUSH", "list"));
+    push.addAll(Collections.nCopies(elements, "x".repeat(1_000_000 / elements)));
+    KeptServers.run(server.client(), push.toArray(String[]::new));
+    for (int i = 0; i < 4; i++) {
+      KeptServers.run(server.client(), "COPY", "list", "list" + i);
+    }
+    set("min-replicas-sync", "1");
+
+    String error = "{\"error\":\"" + PendingReplies.ERROR + "\"}";
+    String pop = "[\"LPOP\",\"list%s\",\"50000\"]";
+    assertThat(post("/", pop.formatted(0))).isEqualTo(error);
+    assertThat(post("/multi-exec", "[" + pop.formatted(1) + "]")).isEqualTo(error);
+    assertThat(post("/pipeline", "[[\"PING\"]," + pop.formatted(2) + ",[\"PING\"]]"))
+        .isEqualTo("[{\"result\":\"PONG\"}," + error + ",{\"result\":\"PONG\"}]");
+    assertThat(KeptServers.run(server.client(), "LPOP", "list3", "50000"))
+        .startsWith("-UNCONFIRMED");
+    try (WireClient client = new WireClient(server.port())) {
+      WireClient.Ending ending = client.send("LPOP list 50000\r\nQUIT\r\n").ending(WAIT_MILLIS);
+      byte[] received = Bytes.of(ending.bytes());
+      assertThat(ending.closed()).isTrue();
+      assertThat(ending.bytes().startsWith(ERROR) || Replies.end(received, 0, received.length) < 0)
+          .as("the reply is an error, or incomplete")
+          .isTrue();
+    }
+  }
+
+  private String post(String path, String body) throws Exception {
+    try (HttpClient http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build()) {
+      HttpRequest request =
+          HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + server.httpPort() + path))
+              .timeout(AWAIT_TIMEOUT)
+              .POST(BodyPublishers.ofString(body))
+              .build();
+      return Printable.abbreviate(http.send(request, BodyHandlers.ofString()).body(), 1000);
     }
   }
 

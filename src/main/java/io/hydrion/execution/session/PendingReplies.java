@@ -28,18 +28,16 @@ public final class PendingReplies {
   private long offset;
   private boolean hasChanges;
   private boolean isInSync;
-  private boolean isTorn;
 
   /**
    * Marks the next reply as waiting for replicas.
    *
-   * @param from its start offset in the reply buffer; negative if its start has already been sent
+   * @param from its start offset in the reply buffer; negative if its start is in an earlier buffer
    * @param upTo the replication offset that replicas must acknowledge
    * @param isChange whether its command wrote data
    * @param needsAll whether all in-sync replicas must acknowledge
    */
   public void add(int from, int to, long upTo, boolean isChange, boolean needsAll) {
-    isTorn |= from < 0;
     offset = Math.max(offset, upTo);
     hasChanges |= isChange;
     isInSync |= needsAll;
@@ -50,7 +48,7 @@ public final class PendingReplies {
     if (length == ranges.length) {
       ranges = Arrays.copyOf(ranges, 2 * length);
     }
-    ranges[length++] = Math.max(0, from);
+    ranges[length++] = from;
     ranges[length++] = to;
   }
 
@@ -64,7 +62,6 @@ public final class PendingReplies {
           next.hasChanges,
           next.isInSync);
     }
-    isTorn |= next.isTorn;
   }
 
   /** Makes these replies also wait for the acknowledgements that {@code others} wait for. */
@@ -94,13 +91,14 @@ public final class PendingReplies {
     return isInSync;
   }
 
-  /** Whether part of a reply has been sent: it can no longer become an error. */
+  /** Whether a reply began before this buffer, so that it can no longer become an error. */
   public boolean isTorn() {
-    return isTorn;
+    return length > 0 && ranges[0] < 0;
   }
 
   /** Returns the replies with an error in place of each whose wait has timed out. */
   public byte[] refuse(byte[] replies) {
+    assert !isTorn();
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     int at = 0;
     for (int i = 0; i < length; i += 2) {

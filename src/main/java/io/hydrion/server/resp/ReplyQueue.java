@@ -117,12 +117,14 @@ final class ReplyQueue {
    *     heap is full
    */
   boolean confirm(long offset, boolean isConfirmed, BiConsumer<ByteBuf, ChannelPromise> to) {
-    boolean worked = true;
     for (Item item : items) {
       PendingReplies why = item.pendingReplies;
       ByteBuf replies = item.reply;
       if (why != null && replies != null && why.offset() <= offset) {
         if (!isConfirmed) {
+          if (why.isTorn()) {
+            return false;
+          }
           byte[] errors =
               Heap.tryAllocate(
                   // Replacing the replies with errors needs about four times their size, for a copy
@@ -131,7 +133,6 @@ final class ReplyQueue {
           if (errors == null) {
             return false;
           }
-          worked &= !why.isTorn();
           count(errors.length - replies.readableBytes());
           item.reply = Unpooled.wrappedBuffer(errors);
           replies.release();
@@ -144,7 +145,7 @@ final class ReplyQueue {
       awaited = null;
     }
     drainTo(to);
-    return worked;
+    return true;
   }
 
   /** Fills a placeholder with its reply, and passes on all replies that are now ready. */
