@@ -453,7 +453,17 @@ class ClusterSafetyTest extends TwoNodes {
 
       authority.propose(change).join();
 
-      assertThat(reply.join()).isEqualTo(1L);
+      if (isDeposed) {
+        // The successor lacks these writes, so they must not be acknowledged.
+        assertThatThrownBy(reply::join).hasMessageContaining("UNCONFIRMED");
+      } else {
+        assertThat(reply.join()).isEqualTo(1L);
+      }
+      String calls =
+          ":calls=" + (how.equals("EXEC") ? 2 : 1) + ",.*rejected_calls=0,failed_calls=0";
+      assertThat(call(first, "INFO commandstats"))
+          .containsPattern("cmdstat_incr" + calls)
+          .containsPattern("cmdstat_decr" + calls);
     }
   }
 
