@@ -166,6 +166,9 @@ class ConfirmedRepliesTest {
     String error = "{\"error\":\"" + PendingReplies.ERROR + "\"}";
     String pop = "[\"LPOP\",\"list%s\",\"50000\"]";
     assertThat(post("/", pop.formatted(0))).isEqualTo(error);
+    String script = "[\"EVAL\",\"return redis.call('LRANGE', 'list', 0, -1)\",\"0\"]";
+    assertThat(post("/pipeline", "[" + script + "," + script + "]"))
+        .isEqualTo("[" + error + "," + error + "]");
     assertThat(post("/multi-exec", "[" + pop.formatted(1) + "]")).isEqualTo(error);
     assertThat(post("/pipeline", "[[\"PING\"]," + pop.formatted(2) + ",[\"PING\"]]"))
         .isEqualTo("[{\"result\":\"PONG\"}," + error + ",{\"result\":\"PONG\"}]");
