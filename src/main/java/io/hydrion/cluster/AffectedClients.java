@@ -31,6 +31,9 @@ final class AffectedClients {
    */
   private boolean hadLease;
 
+  /** Whether this node was isolated at the previous periodic check, on the same thread. */
+  private boolean wasIsolated;
+
   AffectedClients(
       Cluster cluster,
       ServerContext context,
@@ -75,6 +78,21 @@ final class AffectedClients {
       context.tracking().invalidateAll(Cause.of(Cause.Kind.TOPOLOGY));
     }
     hadLease = hasLease;
+  }
+
+  /**
+   * Ends the waits of clients when this node has neither a lease nor a leader. It then gets no new
+   * topology, so they would otherwise wait for as long as a partition lasts.
+   */
+  void releaseIfIsolated() {
+    boolean isIsolated = proxy.isCutOff() && cluster.quorum().health().leader().isEmpty();
+    if (isIsolated) {
+      if (!wasIsolated) {
+        proxy.disconnectAll();
+      }
+      redirectWaiting();
+    }
+    wasIsolated = isIsolated;
   }
 
   /** Redirects clients blocked on keys whose slots are now served elsewhere. */

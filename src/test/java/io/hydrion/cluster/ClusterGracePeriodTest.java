@@ -119,4 +119,24 @@ class ClusterGracePeriodTest {
           .isEqualTo(Errors.CLUSTER_DOWN);
     }
   }
+
+  /** A node that is cut off gets no new topology, which would otherwise end these waits. */
+  @ParameterizedTest
+  @CsvSource({"false, b, CLUSTERDOWN", "true, b, CLUSTERDOWN", "true, a, INDOUBT"})
+  void blockedClient_getsAnError_whenItsNodeIsCutOff(boolean isProxied, String key, String code) {
+    call(client, "CONFIG SET cluster-node-timeout 1");
+    try (Hydrion other = start(local);
+        Jedis blocked = isProxied ? TwoNodes.connect(node) : TwoNodes.direct(node)) {
+      BitSet moved = new BitSet();
+      moved.set(TwoNodes.slot("a"));
+      local.propose(new TopologyChange.Assign(moved, TwoNodes.id(other), true)).join();
+      blocked.getConnection().sendCommand(Protocol.Command.BLPOP, key, "15");
+      blocked.getConnection().getMany(0);
+      TwoNodes.awaitReply(key.equals("a") ? other : node, "INFO clients", "blocked_clients:1");
+
+      isRenewed = false;
+
+      assertThatThrownBy(blocked.getConnection()::getOne).hasMessageStartingWith(code);
+    }
+  }
 }

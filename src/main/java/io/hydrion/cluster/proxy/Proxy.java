@@ -283,7 +283,7 @@ public final class Proxy {
   }
 
   /** Whether this node lacks a lease, and does not expect one. Its slot map may be old then. */
-  private boolean isCutOff() {
+  public boolean isCutOff() {
     return !hasLease.getAsBoolean() && !quorum.isInGracePeriod() && !quorum.isStartingOrStopping();
   }
 
@@ -459,6 +459,13 @@ public final class Proxy {
     if (notifications != null && invalidations != null) {
       notifications.refresh();
       invalidations.refresh();
+    }
+  }
+
+  /** Ends the wait for replies from all other nodes. */
+  public void disconnectAll() {
+    if (transport != null) {
+      currentView.get().topology().nodes().forEach(transport::disconnect);
     }
   }
 
