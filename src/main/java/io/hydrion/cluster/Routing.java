@@ -167,7 +167,9 @@ final class Routing implements Request.Route {
   private boolean isReplicaFor(Node owner, Request request) {
     Node self = view.self();
     Session session = request.session();
+    // Another node's SPUBLISH was meant for the primary, from which it reaches all replicas.
     return self != null
+        && !(isChannel && session.peer() == Session.Peer.NODE)
         && owner.id().equals(self.primary())
         && (isChannel || (session.cluster().readsFromReplicas() && !request.isWrite()));
   }

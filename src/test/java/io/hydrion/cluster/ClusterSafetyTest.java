@@ -14,6 +14,7 @@ import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.security.acl.NodeLogin;
 import io.hydrion.security.acl.Users;
 import io.hydrion.testing.RawSocket;
+import io.hydrion.testing.TestSocket;
 import io.hydrion.util.Bytes;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -518,6 +519,30 @@ class ClusterSafetyTest extends TwoNodes {
           Hydrion.start(Config.builder().port(0).set("dir", "" + copy).build())) {
         assertThat(call(restarted, "GET b")).isEqualTo("1");
       }
+    }
+  }
+
+  @Test
+  void shardMessageThatIsPublishedOnAReplica_reachesItsWholeShardOnce() throws IOException {
+    Hydrion replica = join();
+    call(replica, "CLUSTER REPLICATE " + id(second));
+    awaitReply(replica, "INFO replication", "master_link_status:up");
+    try (TestSocket onPrimary = new TestSocket(second.port());
+        TestSocket onReplica = new TestSocket(replica.port());
+        Jedis publisher = direct(replica)) {
+      for (TestSocket subscriber : List.of(onPrimary, onReplica)) {
+        subscriber.send(new String[][] {{"SSUBSCRIBE", "a"}});
+        subscriber.read(1);
+      }
+      assertThat(call(publisher, "SPUBLISH a direct")).isEqualTo("1");
+      assertThat(call(replica, "SPUBLISH a proxied")).isEqualTo("1");
+      call(publisher, "MULTI");
+      call(publisher, "SPUBLISH a queued");
+      assertThat(call(publisher, "EXEC")).isEqualTo("[1]");
+      assertThat(onReplica.read(3).toString()).containsSubsequence("direct", "proxied", "queued");
+      call(second, "SPUBLISH a last");
+      assertThat(onReplica.read(1).toString()).contains("last");
+      assertThat(onPrimary.read(1).toString()).contains("direct");
     }
   }
 }

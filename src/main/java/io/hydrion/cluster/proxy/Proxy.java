@@ -36,6 +36,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -539,6 +540,29 @@ public final class Proxy {
 
   /** Sends a command of a client to all other nodes without waiting. */
   public void broadcast(Request request) {
+    broadcast(request, node -> true);
+  }
+
+  /**
+   * Sends a client's SPUBLISH to this replica's primary without waiting. The message then reaches
+   * all replicas, including this one, by replication.
+   *
+   * @return false if this node must publish the message itself
+   */
+  public boolean publishOnPrimary(Request request) {
+    Node self = currentView.get().self();
+    if (!isSharded
+        || transport == null
+        || self == null
+        || self.isPrimary()
+        || request.session().peer() != Session.Peer.CLIENT) {
+      return false;
+    }
+    broadcast(request, node -> node.id().equals(self.primary()));
+    return true;
+  }
+
+  private void broadcast(Request request, Predicate<Node> to) {
     ForwardingTransport current = transport;
     Session.Peer peer = request.session().peer();
     // A PUBLISH from another node is already being broadcast by that node, unless it is part of a
@@ -564,7 +588,7 @@ public final class Proxy {
     ForwardedClient caller = ForwardedClient.of(request.session());
     TopologyView view = currentView.get();
     for (Node node : view.topology().nodes()) {
-      if (!view.isSelf(node) && !node.hasFailed()) {
+      if (!view.isSelf(node) && !node.hasFailed() && to.test(node)) {
         pending.incrementAndGet();
         current.forMessages(node).send(caller, 0, bytes.retain(), 1, then);
       }

@@ -176,8 +176,14 @@ public final class PubSubCommands {
     // Reserve memory for two copies of the message, one encoded in RESP2 and one in RESP3.
     request.budget().reserve(2L * request.byteCount());
     byte[] channel = request.copy(1);
-    ByteBuffer message = message(request, 2);
     Cluster cluster = currentCluster.get();
+    if (cluster != null
+        && kind == PubSub.Kind.SHARD_CHANNEL
+        && cluster.proxy().publishOnPrimary(request)) {
+      out.integer(pubSub.receivers(kind, channel));
+      return;
+    }
+    ByteBuffer message = message(request, 2);
     if (cluster == null || kind == PubSub.Kind.SHARD_CHANNEL) {
       request.propagation().runOnReplicas();
     } else {
