@@ -34,7 +34,7 @@ final class NodeRole {
     if (changesShard(cluster.view(), next)) {
       leaveShard(next);
     }
-    if (next.hasSlots(cluster.id())) {
+    if (next.servesKeys(cluster.id())) {
       // Become the primary before admitting commands, or they would get READONLY.
       replication.lead(next.replicas(cluster.id()).stream().map(Node::id).toList());
     }

@@ -659,7 +659,7 @@ public final class ClusterAgent implements AutoCloseable {
 
   /** Whether a replica can take over this node's slots. */
   private boolean hasSuccessor() {
-    return state.topology().hasSlots(local.id())
+    return state.topology().servesKeys(local.id())
         && state.topology().replicas(local.id()).stream()
             .anyMatch(node -> node.isFailoverCandidate() && !node.hasFailed());
   }

@@ -95,10 +95,7 @@ final class RoleAssignment {
     List<Node> idle = new ArrayList<>();
     for (Node node : alive) {
       if (node.isPrimary() && !isLeaving(node, topology, nowNanos)) {
-        boolean isUsed =
-            topology.hasSlots(node.id())
-                || topology.isImporting(node.id())
-                || !topology.replicas(node.id()).isEmpty();
+        boolean isUsed = topology.servesKeys(node.id()) || !topology.replicas(node.id()).isEmpty();
         (isUsed ? primaries : idle).add(node);
       }
     }

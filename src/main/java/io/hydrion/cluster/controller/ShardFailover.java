@@ -59,7 +59,7 @@ final class ShardFailover {
 
   /** Returns the change that lets the slots be served again; null if none is needed or possible. */
   @Nullable TopologyChange decide() {
-    if (!topology.hasSlots(primary.id())) {
+    if (!topology.servesKeys(primary.id())) {
       return null;
     }
     boolean isSilent = nodes.isSilent(primary.id(), nowNanos, 1);
@@ -150,7 +150,7 @@ final class ShardFailover {
 
   /** Whether the primary has restarted, and its data has yet to be judged. */
   private boolean isRestarted() {
-    return state.isRestarted && topology.hasSlots(primary.id()) && !isRecovered();
+    return state.isRestarted && topology.servesKeys(primary.id()) && !isRecovered();
   }
 
   /** Whether an unclean recovery has chosen the primary since its restart. */
@@ -345,7 +345,7 @@ final class ShardFailover {
 
   /** Says why the slots are down, and what helps; null if they need nobody. */
   @Nullable String problem() {
-    if (!topology.hasSlots(primary.id()) || decide() != null) {
+    if (!topology.servesKeys(primary.id()) || decide() != null) {
       return null;
     } else if (primary.hasFailed() && nodes.isGone(primary, nowNanos)) {
       return primaryIsGone();

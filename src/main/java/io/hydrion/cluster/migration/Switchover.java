@@ -178,7 +178,7 @@ public final class Switchover {
   }
 
   private boolean servesSlots() {
-    return cluster.hasLease() && cluster.view().topology().hasSlots(cluster.id());
+    return cluster.hasLease() && cluster.view().topology().servesKeys(cluster.id());
   }
 
   /**

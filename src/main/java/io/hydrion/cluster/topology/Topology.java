@@ -233,6 +233,11 @@ public final class Topology {
     return moves.containsValue(id);
   }
 
+  /** Whether a node serves keys, of its own or of imported slots, and so needs failovers. */
+  public boolean servesKeys(String id) {
+    return hasSlots(id) || isImporting(id);
+  }
+
   /** The nodes to which slots are being moved key by key. */
   public List<Node> importers() {
     return nodes().stream().filter(node -> isImporting(node.id())).toList();
@@ -399,11 +404,7 @@ public final class Topology {
   /** Whether a node has failed, and the cluster does not need its data. */
   public boolean isExpendable(String id) {
     Node old = nodes.get(id);
-    if (old == null
-        || !old.hasFailed()
-        || hasSlots(id)
-        || isImporting(id)
-        || !replicas(id).isEmpty()) {
+    if (old == null || !old.hasFailed() || servesKeys(id) || !replicas(id).isEmpty()) {
       return false;
     }
     Node primary = old.primary() == null ? null : nodes.get(old.primary());

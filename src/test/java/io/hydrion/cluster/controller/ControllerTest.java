@@ -332,6 +332,29 @@ class ControllerTest {
     return controller.onHeartbeat(heartbeat, topology, now, now);
   }
 
+  /** Keys that have moved to it one by one exist only in its cluster shard. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void primaryThatImportsItsFirstSlot_isReplacedLikeAnOwner(boolean restarts) throws Exception {
+    start(0, 4);
+    run(10);
+    Node owner = topology.slotOwners().getFirst();
+    Node importer = topology.slotOwners().getLast();
+    String replica = topology.replicas(importer.id()).getFirst().id();
+    topology =
+        topology
+            .with(new TopologyChange.Assign(topology.slots(importer.id()), owner.id(), true))
+            .with(new TopologyChange.Move(0, importer.id()));
+
+    alive.remove(importer.id());
+    if (restarts) {
+      restart(importer.id(), 0, false);
+    }
+    run(3);
+
+    assertThat(topology.moves()).containsEntry(0, replica);
+  }
+
   private void wipe(Node node) {
     alive.remove(node.id());
     alive.add("new");
