@@ -54,6 +54,9 @@ class ClusterMoveTargetTest extends TwoNodes {
                   && args[0] instanceof TopologyChange.CommitMigration commit
                   && !commit.slots().isEmpty()) {
                 beforeCommit.run();
+              } else if (method.getName().equals("propose")
+                  && args[0] instanceof TopologyChange.SwitchOver) {
+                beforeCommit.run();
               }
               return method.invoke(authority, args);
             });
@@ -303,5 +306,36 @@ class ClusterMoveTargetTest extends TwoNodes {
     assertThat(move(third)).isTrue();
     assertThat(running).succeedsWithin(AWAIT_TIMEOUT).isEqualTo(reply);
     assertThat(call(first, "EXISTS b")).isEqualTo(keysLeft);
+  }
+
+  /** The replica takes over with what it had when the pause began, so it would lack the write. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void switchover_pausesWritesToASlotThatIsArriving(boolean arrivesInThePause) throws IOException {
+    Hydrion replica = join(Map.of());
+    call(replica, "CLUSTER REPLICATE " + id(second));
+    awaitReply(replica, "INFO replication", "master_link_status:up");
+    String target = id(second);
+    assertThat(call(second, "CLUSTER SETSLOT 3300 IMPORTING " + id(first))).isEqualTo("OK");
+    var sessions = TestServers.backend(second).context().sessions();
+    try (Jedis client = direct(second)) {
+      call(client, "ASKING");
+      FutureTask<String> write = new FutureTask<>(() -> call(client, "SET b 1"));
+      beforeCommit =
+          () -> {
+            if (arrivesInThePause) {
+              BitSet slots = new BitSet();
+              slots.set(slot("b"));
+              authority.propose(new TopologyChange.Assign(slots, target, true)).join();
+            }
+            Thread.startVirtualThread(write);
+            await()
+                .atMost(AWAIT_TIMEOUT)
+                .until(
+                    () -> write.isDone() || sessions.all().stream().anyMatch(Session::isPostponed));
+          };
+      assertThat(call(replica, "CLUSTER FAILOVER")).isEqualTo("OK");
+      assertThat(write).succeedsWithin(AWAIT_TIMEOUT).asString().startsWith("MOVED");
+    }
   }
 }

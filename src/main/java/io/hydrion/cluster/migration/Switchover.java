@@ -14,11 +14,13 @@ import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.Replica;
 import io.hydrion.replication.Replicas;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.Slots;
 import io.hydrion.util.Uninterruptibles;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -390,7 +392,11 @@ public final class Switchover {
     replicas.askAll();
     await(replicas, id, recent);
     cluster.expectSwitchover();
-    cluster.handover().begin(cluster.view().topology().slots(cluster.id()));
+    // Pause all slots, because this node also takes writes for those that it is importing, and may
+    // gain more during the pause.
+    BitSet all = new BitSet();
+    all.set(0, Slots.COUNT);
+    cluster.handover().begin(all);
     try {
       server.streams().awaitAppends();
       replicas.pauseSignals();

@@ -82,7 +82,9 @@ public final class TopologyView {
 
   /** Whether commands on the given slot are paused for a handover. */
   public boolean isHeld(int slot) {
-    return slot >= 0 && held.get(slot) && isSelf(topology.owner(slot));
+    return slot >= 0
+        && held.get(slot)
+        && (isSelf(topology.owner(slot)) || isSelf(topology.target(slot)));
   }
 
   /** Whether this node has stopped serving any slot that it served in the earlier view. */
