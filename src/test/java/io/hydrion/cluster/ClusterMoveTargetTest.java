@@ -338,4 +338,24 @@ class ClusterMoveTargetTest extends TwoNodes {
       assertThat(write).succeedsWithin(AWAIT_TIMEOUT).asString().startsWith("MOVED");
     }
   }
+
+  /** A replica that was forgotten while it was down returns as a primary with its old keys. */
+  @Test
+  void formerReplicaThatGetsItsFirstSlot_dropsTheKeysOfOtherSlots() throws IOException {
+    Hydrion former = join(Map.of());
+    call(second, "SET a 1");
+    call(former, "CLUSTER REPLICATE " + id(second));
+    awaitReply(former, "CLUSTER COUNTKEYSINSLOT " + slot("a"), "1");
+    String id = id(former);
+    var info = authority.topology().node(id).info();
+    authority.propose(new TopologyChange.Failed(id, true)).join();
+    authority.propose(new TopologyChange.Prune(id)).join();
+    authority.propose(new TopologyChange.Join(id, info)).join();
+    call(second, "DEL a");
+    call(first, "SET b 1");
+
+    assertThat(move(former)).isTrue();
+
+    assertThat(call(first, "KEYS *")).isEqualTo("[b]");
+  }
 }

@@ -1,6 +1,7 @@
 package io.hydrion.cluster.migration;
 
 import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.cluster.topology.UnownedSlots;
 import io.hydrion.store.Keyspace;
@@ -26,6 +27,14 @@ final class OrphanKeyCleaner {
   static BitSet find(MigrationContext server) {
     UnownedSlots copies = server.cluster().view().topology().copies(server.cluster().id());
     return withKeys(server, IntStream.concat(copies.incoming().stream(), copies.stale().stream()));
+  }
+
+  /** Whether this node has no slots yet, and has stale keys that must be removed before. */
+  static boolean delaysFirstSlot(MigrationContext server) {
+    Topology topology = server.cluster().view().topology();
+    String id = server.cluster().id();
+    return !topology.hasSlots(id)
+        && !withKeys(server, topology.copies(id).stale().stream()).isEmpty();
   }
 
   private static BitSet withKeys(MigrationContext server, IntStream slots) {

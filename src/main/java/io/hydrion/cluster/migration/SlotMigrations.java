@@ -80,7 +80,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
    * Temporary refusals by a migration target, which end once other migrations finish or the target
    * gets the latest topology.
    */
-  private static final String BUSY = "too many slots are being migrated";
+  static final String BUSY = "too many slots are being migrated";
 
   private static final String NOT_THE_OWNER = "the slots belong to another node";
 
@@ -487,6 +487,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     SlotExport leaving = export;
     if ((leaving != null && leaving.slots().intersects(slots))
         || sweeping.intersects(slots)
+        || OrphanKeyCleaner.delaysFirstSlot(server)
         || imports.size() >= ARRIVALS_MAX
         || imports.values().stream().anyMatch(other -> other.slots().intersects(slots))) {
       throw new IOException(BUSY);

@@ -499,11 +499,7 @@ public final class Topology {
         case TopologyChange.Recover recover -> recover(recover);
         case TopologyChange.ClearLosses clear -> clearLosses(clear.epoch());
         case TopologyChange.Configure configure -> file = configure.file();
-        case TopologyChange.Receive receive -> {
-          requireClosed(receive.slots());
-          copies.put(
-              knownPrimary(receive.id()).id(), copies(receive.id()).withIncoming(receive.slots()));
-        }
+        case TopologyChange.Receive receive -> receive(knownPrimary(receive.id()), receive.slots());
         case TopologyChange.Abandon abandon ->
             abandon(knownPrimary(abandon.id()).id(), abandon.slots());
         case TopologyChange.Share share -> share(share);
@@ -546,6 +542,20 @@ public final class Topology {
 
     private UnownedSlots copies(String id) {
       return copies.getOrDefault(id, UnownedSlots.NONE);
+    }
+
+    private void receive(Node node, BitSet slots) throws ChangeRefusedException {
+      requireClosed(slots);
+      UnownedSlots old = copies(node.id());
+      BitSet foreign = new BitSet();
+      if (!hasSlots(node)) {
+        // The node may have keys from an earlier membership, such as those of a replica that was
+        // forgotten. Once it owns a slot, KEYS, SCAN and searches would show them.
+        owned.values().forEach(foreign::or);
+        foreign.andNot(old.incoming());
+        moves.keySet().forEach(foreign::clear);
+      }
+      copies.put(node.id(), old.withStale(foreign).withIncoming(slots));
     }
 
     private void abandon(String id, BitSet slots) {
