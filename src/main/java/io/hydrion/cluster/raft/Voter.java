@@ -52,6 +52,9 @@ public final class Voter implements AutoCloseable {
   private static final SizeInBytes SEGMENT = SizeInBytes.valueOf("1MB");
   private static final SizeInBytes BUFFER = SizeInBytes.valueOf("256KB");
 
+  /** Ratis makes a leader step down when an entry, with its header, does not fit in the buffer. */
+  private static final int CHANGE_BYTES_MAX = BUFFER.getSizeInt() - 1024;
+
   /** The number of Raft log entries after which a snapshot is taken. */
   private static final long CHANGES_MAX = 1000;
 
@@ -297,6 +300,10 @@ public final class Voter implements AutoCloseable {
       message = machine.message(change);
     } catch (IOException e) {
       return CompletableFuture.failedFuture(e);
+    }
+    if (message.size() > CHANGE_BYTES_MAX) {
+      return CompletableFuture.failedFuture(
+          new ChangeRefusedException("ERR The change is too large for the cluster"));
     }
     return submit(message)
         .thenCompose(

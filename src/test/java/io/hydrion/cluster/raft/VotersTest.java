@@ -372,6 +372,20 @@ class VotersTest {
     assertThat(epochs.get("c")).isGreaterThan(900);
   }
 
+  @Test
+  void changeThatIsTooLargeForTheLog_isRefused_andItsLeaderStays() throws IOException {
+    Voters node = node("a");
+    node.start(CLUSTER.toString(), Voter.Start.FOUND);
+    Voter voter = node.voter();
+    await().atMost(AWAIT_TIMEOUT).until(voter::isLeader);
+
+    // JSON needs six bytes for each of these characters.
+    assertThatThrownBy(() -> voter.propose(share("user", "\1".repeat(60_000))).join())
+        .hasMessageContaining("too large for the cluster");
+
+    assertThat(voter.isLeader()).isTrue();
+  }
+
   private static TopologyChange share(String name, String value) {
     return new TopologyChange.Share(Map.of(name, value), Map.of());
   }
