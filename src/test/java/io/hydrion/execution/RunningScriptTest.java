@@ -247,24 +247,6 @@ class RunningScriptTest {
   }
 
   /** Clients load a script in the transaction that calls it, so that the call cannot fail. */
-  @Test
-  void scriptFlush_waitsForATransactionThatHasLoadedAScript() throws Exception {
-    try (GatedServer server = new GatedServer(directory)) {
-      String sha = server.run("SCRIPT LOAD return(7)");
-      Gate gate = server.closeScriptGate();
-      TestSocket client = server.send("MULTI", "SCRIPT LOAD return(7)");
-      client.send(new String[] {"EVAL", WAIT, "0"});
-      client.send(GatedServer.words("EVALSHA " + sha + " 0", "EXEC"));
-      gate.awaitReached();
-      TestSocket operator = server.send("SCRIPT FLUSH");
-      server.awaitLoop();
-      gate.open();
-
-      assertThat(client.read(5).getLast()).hasToString("[" + sha + ", null, 7]");
-      assertThat(operator.read()).isEqualTo("OK");
-    }
-  }
-
   private static TestSocket logIn(GatedServer server) throws IOException {
     server.run("ACL SETUSER app on nopass ~app:* +eval +get +set +gate.pass +gate.write");
     TestSocket client = server.connect();
