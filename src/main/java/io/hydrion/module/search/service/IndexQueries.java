@@ -98,11 +98,21 @@ final class IndexQueries {
   /** Like {@link #onAllShards(Function)}, with the command's own error for an unknown index. */
   CommandHandler onAllShards(
       Function<QueryCall, QueryJob> parser, Function<String, CommandError> ifMissing) {
+    return onAllShards(parser, ifMissing, false);
+  }
+
+  /**
+   * @param isIsolated whether the query holds the locks of all shards while it runs
+   */
+  private CommandHandler onAllShards(
+      Function<QueryCall, QueryJob> parser,
+      Function<String, CommandError> ifMissing,
+      boolean isIsolated) {
     return (request, out) -> {
       Cluster cluster = context.cluster();
       FanOut.Part part = cluster == null ? null : FanOut.part(request, cluster);
       LiveIndex live = index(request, ifMissing);
-      live.uses().add(request.suspension().isRetry() ? 0 : 1);
+      live.uses().add(request.suspension().isRetry() || isIsolated ? 0 : 1);
       FanOut fanOut =
           cluster == null || part != null || FanOut.canRunLocally(request, cluster)
               ? null
@@ -115,7 +125,9 @@ final class IndexQueries {
             }
             return fanOut == null ? job.whole() : job.finish(gather(job, fanOut, call));
           };
-      run(request, out, live, part, fanOut == null, task, onAllShards(parser, ifMissing));
+      CommandHandler isolated =
+          isIsolated && fanOut == null ? null : onAllShards(parser, ifMissing, true);
+      run(request, out, live, part, fanOut == null, task, onAllShards(parser, ifMissing), isolated);
     };
   }
 
@@ -124,7 +136,10 @@ final class IndexQueries {
    * definition.
    */
   CommandHandler onThisNode(Function<QueryCall, Reply> task) {
-    return (request, out) -> run(request, out, index(request), null, true, task, onThisNode(task));
+    return (request, out) -> {
+      CommandHandler again = onThisNode(task);
+      run(request, out, index(request), null, true, task, again, again);
+    };
   }
 
   private void run(
@@ -134,7 +149,8 @@ final class IndexQueries {
       FanOut.@Nullable Part part,
       boolean mayBeShort,
       Function<QueryCall, Reply> task,
-      CommandHandler again) {
+      CommandHandler again,
+      @Nullable CommandHandler isolated) {
     List<String> words = words(request, part == null ? request.argc() : part.argc());
     KeyPermission readable = Authorization.keys(request, false);
     long argumentBytes = argumentBytes(request);
@@ -144,12 +160,16 @@ final class IndexQueries {
         .reply(
             request,
             out,
-            mayBeShort ? INLINE_STEPS : 0,
+            mayBeShort && isolated != null ? INLINE_STEPS : 0,
             (query, to) -> {
               QueryCall call =
-                  new QueryCall(environment, data, live, words, readable, query, part, again);
+                  new QueryCall(
+                      environment, data, live, words, readable, query, part, again, isolated);
               call.begin(query, request, now, again);
-              reply(() -> task.apply(call), call, argumentBytes, to);
+              data.keyspace()
+                  .underLocks(
+                      isolated == null ? data.keyspace().allShards() : 0,
+                      () -> reply(() -> task.apply(call), call, argumentBytes, to));
             });
   }
 

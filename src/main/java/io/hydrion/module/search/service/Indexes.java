@@ -390,7 +390,7 @@ final class Indexes implements KeyListener {
       IndexScan scan = context.isLoading() ? live.scan() : null;
       if (scan == null || scan.progress() != 0) {
         if (origin.isCompound()) {
-          live.beginCompoundWrite(change.shard());
+          live.beginCompoundWrite(key, change.shard());
         }
         live.update(key, change.shard(), origin.nowMillis());
         upkeep.noteWrite(live);

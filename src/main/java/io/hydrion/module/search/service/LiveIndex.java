@@ -16,7 +16,9 @@ import io.hydrion.store.ValueType;
 import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.store.hash.HashValue;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -35,6 +37,10 @@ final class LiveIndex {
   private final LongAdder uses = new LongAdder();
   private final AtomicLong compoundWrites = new AtomicLong();
   private final AtomicLong compoundShards = new AtomicLong();
+
+  /** For each bucket of keys, the number of the latest compound write to one of them. */
+  private final AtomicLongArray compoundKeys = new AtomicLongArray(256);
+
   private volatile IndexDefinition definition;
   private volatile int scannedFields;
 
@@ -172,9 +178,21 @@ final class LiveIndex {
    * {@link #compoundShards}, and the compound write count has not changed since before that mask
    * was read.
    */
-  void beginCompoundWrite(Shard shard) {
+  void beginCompoundWrite(byte[] key, Shard shard) {
     compoundShards.getAndUpdate(shards -> shards | 1L << shard.index());
-    compoundWrites.incrementAndGet();
+    compoundKeys.accumulateAndGet(bucketOf(key), compoundWrites.incrementAndGet(), Math::max);
+  }
+
+  /**
+   * Whether a compound write may have changed a key since {@link #compoundWrites} had the given
+   * value. The caller holds the key's lock.
+   */
+  boolean mayHaveCompoundWrite(byte[] key, long since) {
+    return compoundKeys.get(bucketOf(key)) > since;
+  }
+
+  private int bucketOf(byte[] key) {
+    return Math.floorMod(Arrays.hashCode(key), compoundKeys.length());
   }
 
   long compoundWrites() {

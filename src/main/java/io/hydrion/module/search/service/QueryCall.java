@@ -67,6 +67,12 @@ final class QueryCall {
   private @Nullable IndexSnapshot snapshot;
   private long now;
 
+  /** The index's count of compound writes before the snapshot was taken. */
+  private long compoundWrites;
+
+  /** Runs the command again while it holds all shards; null if it already does. */
+  private final @Nullable CommandHandler isolated;
+
   /** The highest schema field number that the command uses, or 0 if it uses none. */
   private int lastField;
 
@@ -89,6 +95,7 @@ final class QueryCall {
    * @param part the slots that a coordinating node has requested from this node, or null if the
    *     command comes from a client
    * @param again reruns the command if the index is dropped or replaced meanwhile
+   * @param isolated reruns the command under the locks of all shards; null if this run has them
    */
   QueryCall(
       ServerEnvironment environment,
@@ -98,7 +105,9 @@ final class QueryCall {
       KeyPermission readable,
       RunningQuery query,
       FanOut.@Nullable Part part,
-      CommandHandler again) {
+      CommandHandler again,
+      @Nullable CommandHandler isolated) {
+    this.isolated = isolated;
     this.environment = environment;
     this.data = data;
     this.live = live;
@@ -316,6 +325,8 @@ final class QueryCall {
       requireOpen();
       if (place() == Place.EVENT_LOOP) {
         throw wouldWait();
+      } else if (isolated == null) {
+        throw new QueryRunner.Restart(again); // the build needs the locks
       } else if (place() == Place.BACKGROUND) {
         LockSupport.parkNanos(WAIT_NANOS);
       } else if (!IndexUpkeep.mayGrow(data, live)) {
@@ -403,6 +414,7 @@ final class QueryCall {
       }
       if (data.keyspace().tryUnderLocks(shards, take)) {
         if (locksAll || live.compoundWrites() == writes) {
+          compoundWrites = writes;
           return requireNonNull(taken[0]);
         }
       } else if (place() == Place.EVENT_LOOP) {
@@ -420,6 +432,19 @@ final class QueryCall {
    */
   long retiredBytes() {
     return snapshot == null ? 0 : snapshot.retiredBytes();
+  }
+
+  /**
+   * Starts the query over if a transaction may have changed a key that it is about to read. The
+   * later pages of a cursor are newer than its snapshot in any case. The key's lock is held.
+   */
+  void requireIsolation(byte[] key) {
+    if (isolated != null
+        && place() != Place.NESTED
+        && !isResumed()
+        && live.mayHaveCompoundWrite(key, compoundWrites)) {
+      throw new QueryRunner.Restart(isolated);
+    }
   }
 
   void requireOpen() {

@@ -48,7 +48,8 @@ final class Retrieval {
   /*
    * Matches come from a snapshot, but their contents from the keys, later. A key that has changed in
    * between is matched again, alone and under its lock. If it no longer matches, it is dropped, and
-   * the next match takes its place.
+   * the next match takes its place. But if a transaction has changed it, the query starts over and
+   * holds all shards, since it may have read that transaction's other keys before the change.
    */
 
   /** The heap bytes per match kept in the top-N ranking. */
@@ -480,6 +481,7 @@ final class Retrieval {
       call.underLock(
           hit.segment.documents().slot(hit.document),
           shard -> {
+            call.requireIsolation(key);
             if (hit.segment.number(DocumentAnalysis.EXPIRY_COLUMN, hit.document)
                 <= (double) call.now()) {
               call.live.update(key, shard, call.now());

@@ -146,6 +146,52 @@ class SearchModelTest extends SearchServers {
     writer.get();
   }
 
+  /** Transactions move amounts between documents, in an indexed field and in another one. */
+  @Test
+  @Integration
+  void loadedContents_neverShowHalfATransaction() throws Exception {
+    Hydrion server = start("a", "search-timeout 0");
+    HydrionClient client = server.client();
+    check(client, "FT.CREATE idx SCHEMA n NUMERIC", "OK");
+    for (int i = 0; i < 500; i++) {
+      run(client, "HSET d" + i + " n 0 other 0");
+    }
+    AtomicBoolean isDone = new AtomicBoolean();
+    Random random = new Random(TestSeed.get());
+    FutureTask<Void> writer =
+        new FutureTask<>(
+            () -> {
+              HydrionClient own = server.newClient();
+              while (!isDone.get()) {
+                String field = random.nextBoolean() ? " n " : " other ";
+                run(own, "MULTI");
+                run(own, "HINCRBY d" + random.nextInt(500) + field + "1");
+                run(own, "HINCRBY d" + random.nextInt(500) + field + "-1");
+                run(own, "EXEC");
+              }
+              return null;
+            });
+    Thread.ofPlatform().start(writer);
+    try {
+      for (int i = 0; i < TestEffort.times(30); i++) {
+        check(
+            client,
+            "FT.AGGREGATE idx * LOAD 1 @other GROUPBY 0 REDUCE SUM 1 @other AS sum",
+            List.of(1L, List.of("sum", "0")));
+        List<?> page =
+            (List<?>) CommandTest.run(client, "FT.SEARCH idx * RETURN 1 n LIMIT 0 500".split(" "));
+        assertThat(page)
+            .filteredOn(List.class::isInstance)
+            .extracting(fields -> Integer.valueOf("" + ((List<?>) fields).getLast()))
+            .hasSize(500)
+            .matches(amounts -> amounts.stream().mapToInt(Integer::intValue).sum() == 0);
+      }
+    } finally {
+      isDone.set(true);
+    }
+    writer.get();
+  }
+
   /**
    * Every document always matches the query's tag, so only its changing number decides whether it
    * matches the range.
