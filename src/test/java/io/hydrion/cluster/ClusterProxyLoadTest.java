@@ -11,6 +11,7 @@ import io.hydrion.config.Config;
 import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.testing.TestSocket;
+import io.hydrion.testing.WireClient;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -88,6 +89,19 @@ class ClusterProxyLoadTest extends TwoNodes {
       await().atMost(AWAIT_TIMEOUT).until(() -> memory(first).evictedClients() > 0);
       assertThat(call(first, "STRLEN a")).isEqualTo("2000001");
       assertThat(call(second, "INFO commandstats")).containsPattern("cmdstat_get:calls=\\d{1,3},");
+    }
+  }
+
+  @Test
+  void outputBufferLimit_appliesToTheClient_andNotToTheConnectionThatClientsShare()
+      throws IOException {
+    call(second, "SETRANGE a 399999 x");
+    TestServers.backend(second).settings().set("client-output-buffer-limit", "normal 100kb 0 0");
+    assertThat(call(first, "GET a").length()).isEqualTo(400_000);
+
+    TestServers.backend(first).settings().set("client-output-buffer-limit", "normal 100kb 0 0");
+    try (WireClient client = new WireClient(TestServers.proxyPort(first))) {
+      assertThat(client.send("GET a\r\n").isClosed()).isTrue();
     }
   }
 

@@ -432,6 +432,29 @@ class ReplicationGroupTest {
     assertThat(replica.run("CLIENT LIST")).doesNotContainPattern("omem=\\d{8}");
   }
 
+  @ParameterizedTest
+  @Integration
+  @ValueSource(strings = {"requirepass password", "client-output-buffer-limit normal 1kb 0 0"})
+  void slowReader_isNotLimitedByTheRelay(String lineOfRelay) throws IOException {
+    form(new Member("requirepass password"), new Member(lineOfRelay));
+    primary.run("SETRANGE large 999999 x");
+    WireClient slow = wire(replica.proxyPort);
+    assertThat(slow.ask("AUTH password")).isEqualTo("+OK");
+    slow.send("GET large\r\n".repeat(20));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .untilAsserted(() -> assertThat(replica.run("CLIENT LIST")).containsPattern("omem=\\d{5}"));
+
+    // The periodic check that closes a stranger also applies the output buffer limits.
+    replica.run("CONFIG SET auth-timeout 1");
+    assertThat(wire(replica.proxyPort).isClosed()).isTrue();
+
+    for (int i = 0; i < 20; i++) {
+      assertThat(slow.line()).isEqualTo("$1000000");
+      assertThat(slow.bytes(1_000_002).length()).isEqualTo(1_000_002);
+    }
+  }
+
   @Test
   void sentinel_describesTheGroup_andHasNoData() throws IOException {
     form("sentinel-primary-name cache");

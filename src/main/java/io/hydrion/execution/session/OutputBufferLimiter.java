@@ -22,6 +22,8 @@ public final class OutputBufferLimiter {
   /** How many bytes of replies may wait for a client that has not authenticated yet. */
   private static final int UNAUTHENTICATED_MAX = 17 * 1024;
 
+  private static final OutputBufferLimits.Limit NO_LIMIT = new OutputBufferLimits.Limit(0, 0, 0);
+
   private final Session session;
   private final Sessions sessions;
   private final Settings settings;
@@ -58,7 +60,8 @@ public final class OutputBufferLimiter {
   }
 
   private boolean exceedsLimit(long bytes) {
-    if (bytes <= UNLIMITED_MAX) {
+    // The primary limits a relayed client, and the relay stops reading while that client does.
+    if (bytes <= UNLIMITED_MAX || session.cluster().isRelayed()) {
       softLimitSinceMillis = 0;
       return false;
     }
@@ -82,10 +85,12 @@ public final class OutputBufferLimiter {
     OutputBufferLimits limits = settings.get(CLIENT_OUTPUT_BUFFER_LIMIT);
     if (session.peer() == Session.Peer.REPLICA) {
       return limits.replica();
+    } else if (session.subscriptions().isSubscribed() || session.modes().isMonitor) {
+      return limits.pubsub();
     }
-    return session.subscriptions().isSubscribed() || session.modes().isMonitor
-        ? limits.pubsub()
-        : limits.normal();
+    // Another node's connection carries the replies of many clients, which that node limits one by
+    // one. Its commands are paused while it does not read.
+    return session.peer() == Session.Peer.NODE ? NO_LIMIT : limits.normal();
   }
 
   private static boolean reaches(long bytes, long limit) {
