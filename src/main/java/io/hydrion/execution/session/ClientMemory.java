@@ -54,6 +54,9 @@ public final class ClientMemory {
   /** The value of {@link SessionMemory#heldBytes} for a client that is no longer counted. */
   private static final long GONE = -1;
 
+  /** As in Redis, maxmemory-clients always leaves enough to connect and to correct the setting. */
+  private static final int WANTED_LIMIT_MIN = 128 * 1024;
+
   private static final int MARGIN_BYTES_PER_CLIENT = 256;
   private static final int NAMES_PER_CHECK = 512;
 
@@ -406,7 +409,7 @@ public final class ClientMemory {
       long maxmemory = settings.get(MAXMEMORY);
       wanted = (long) (maxmemory * (-wanted / 100.0));
     }
-    return wanted == 0 ? Long.MAX_VALUE : wanted;
+    return wanted == 0 ? Long.MAX_VALUE : Math.max(wanted, WANTED_LIMIT_MIN);
   }
 
   private synchronized void closeLargest() {

@@ -26,6 +26,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 class ClientMemoryTest {
+  private static final long KB = 1024;
   private static final long MB = 1 << 20;
 
   private final Settings settings = new Settings(Config.defaults());
@@ -193,15 +194,15 @@ class ClientMemoryTest {
 
   @Test
   void beyondTheLimit_theLargestAreClosed_asManyAsItTakes() {
-    Client small = new Client(100);
-    Client middle = new Client(300);
-    Client large = new Client(500);
-    limit("450");
+    Client small = new Client(200 * KB);
+    Client middle = new Client(300 * KB);
+    Client large = new Client(500 * KB);
+    limit("550kb");
     assertThat(List.of(small.closed, middle.closed, large.closed))
         .containsExactly(false, false, true);
     assertThat(large.session.isCutOff()).isTrue();
     assertThat(large.session.isClosing()).isTrue();
-    limit("50");
+    limit("150kb");
     assertThat(small.closed && middle.closed).isTrue();
     assertThat(memory.total()).isZero();
     assertThat(memory.evictedClients()).isEqualTo(3);
@@ -211,10 +212,10 @@ class ClientMemoryTest {
 
   @Test
   void noEvict_sparesAClient_butNotFromTheBound() {
-    limit("400");
+    limit("400kb");
     Client spared = new Client(0);
     spared.session.modes().isNoEvict = true;
-    spared.pending = 1000;
+    spared.pending = 1000 * KB;
     memory.update(spared.session);
     assertThat(spared.closed).isFalse();
     Client other = new Client(1);
@@ -226,27 +227,34 @@ class ClientMemoryTest {
   }
 
   @Test
+  void tinyLimit_leavesEnoughToTalkToTheServer() {
+    limit("10");
+    assertThat(new Client(128 * KB).closed).isFalse();
+    assertThat(new Client(128 * KB + 1).closed).isTrue();
+  }
+
+  @Test
   void percentage_isOneOfMaxmemory() {
-    Client client = new Client(600);
+    Client client = new Client(600 * KB);
     limit("5%");
     memory.updateAll();
     assertThat(client.closed).as("no maxmemory, no limit").isFalse();
-    assertThat(settings.set("maxmemory", "20000")).isNull();
+    assertThat(settings.set("maxmemory", "20000kb")).isNull();
     memory.updateAll();
     assertThat(client.closed).isFalse();
-    assertThat(settings.set("maxmemory", "10000")).isNull();
+    assertThat(settings.set("maxmemory", "10000kb")).isNull();
     memory.updateAll();
     assertThat(client.closed).isTrue();
   }
 
   @Test
   void repliesThatHaveLeft_areNoticedBeforeAClientIsClosed() {
-    limit("1000");
-    Client left = new Client(900);
+    limit("1000kb");
+    Client left = new Client(900 * KB);
     left.pending = 0;
-    Client other = new Client(200);
+    Client other = new Client(200 * KB);
     assertThat(left.closed || other.closed).isFalse();
-    assertThat(memory.total()).isEqualTo(200);
+    assertThat(memory.total()).isEqualTo(200 * KB);
   }
 
   @Test
