@@ -176,7 +176,7 @@ public final class ClusterBus implements AutoCloseable {
 
   /** Accepts connections at the addresses of the directive {@code bind}. */
   public void listen(List<String> hosts, int port) throws IOException {
-    for (ListenAddress address : ListenAddress.ofAll(hosts)) {
+    for (ListenAddress address : ListenAddress.ofAll(hosts, false)) {
       try {
         listen(address, port == 0 ? port() : port);
       } catch (IOException e) {

@@ -35,6 +35,7 @@ public final class HttpGateway implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(HttpGateway.class);
 
   private final Backend backend;
+  private final boolean usesEpoll;
   private final LoopWorkers workers;
   private final Function<HttpGateway, Routes> routes;
   private final Vertx vertx;
@@ -48,7 +49,7 @@ public final class HttpGateway implements AutoCloseable {
     this.backend = backend;
     bound = backend.settings().httpAddresses();
     workers = new LoopWorkers(backend);
-    boolean usesEpoll = backend.settings().get(TRANSPORT) != Transport.NIO && Epoll.isAvailable();
+    usesEpoll = backend.settings().get(TRANSPORT) != Transport.NIO && Epoll.isAvailable();
     vertx =
         Vertx.builder()
             .with(options(backend))
@@ -96,7 +97,7 @@ public final class HttpGateway implements AutoCloseable {
   }
 
   private synchronized Future<String> listen(int wanted) {
-    List<ListenAddress> addresses = ListenAddress.ofAll(bound);
+    List<ListenAddress> addresses = ListenAddress.ofAll(bound, usesEpoll);
     return vertx.deployVerticle(
         () -> new EventLoopServer(this, addresses, wanted),
         new DeploymentOptions().setInstances(backend.settings().ioThreads()));

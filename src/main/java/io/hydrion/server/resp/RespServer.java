@@ -300,7 +300,8 @@ public final class RespServer implements AutoCloseable {
   private int listenOnAll(int wanted, Consumer<Channel> accept) throws IOException {
     int first = listeners.size();
     int actual = 0;
-    for (ListenAddress address : ListenAddress.ofAll(settings.get(BIND))) {
+    for (ListenAddress address :
+        ListenAddress.ofAll(settings.get(BIND), transport == Transports.EPOLL)) {
       listen(address, actual != 0 ? actual : wanted, accept, actual != 0);
       if (listeners.size() > first) {
         actual = ((InetSocketAddress) listeners.get(first).localAddress()).getPort();

@@ -1,5 +1,7 @@
 package io.hydrion.util.io;
 
+import static java.util.stream.Collectors.joining;
+
 import io.netty.channel.ServerChannel;
 import io.netty.channel.epoll.EpollServerSocketChannel;
 import io.netty.channel.socket.SocketChannel;
@@ -16,12 +18,12 @@ import java.util.List;
 /**
  * An address to listen on, as given in the {@code bind} directive.
  *
- * @param text the address without the leading dash that marks it optional
+ * @param text the address without the leading dash that marks it optional, or several addresses
+ *     that share a socket, separated by spaces
  * @param isOptional whether the address may be unavailable on this machine
  */
 public record ListenAddress(String text, boolean isOptional) {
-  /** The text of the address that stands for both wildcards. */
-  private static final String EVERYWHERE = "* ::*";
+  private static final String ANY_IPV4 = "0.0.0.0";
 
   // Linux's numbers for the socket option that keeps IPv4 clients away from an IPv6 socket.
   private static final int SOL_IPV6 = 41;
@@ -34,26 +36,40 @@ public record ListenAddress(String text, boolean isOptional) {
   }
 
   /**
-   * Returns an address for each socket that a list needs. The two wildcards share one socket,
-   * because the JDK cannot bind both to the same port.
+   * Returns an address for each socket that a list needs. The JDK cannot bind the IPv6 wildcard to
+   * the same port as any IPv4 address, so these share one socket. Epoll needs that only for the two
+   * wildcards.
    */
-  public static List<ListenAddress> ofAll(List<String> texts) {
-    List<ListenAddress> all = texts.stream().map(ListenAddress::of).toList();
-    if (all.stream().noneMatch(ListenAddress::isAnyIpv4)
-        || all.stream().noneMatch(ListenAddress::isAnyIpv6)) {
+  public static List<ListenAddress> ofAll(List<String> texts, boolean usesEpoll) {
+    List<ListenAddress> all =
+        texts.stream()
+            .flatMap(text -> Arrays.stream(text.split(" ")))
+            .map(ListenAddress::of)
+            .toList();
+    List<ListenAddress> ipv4 =
+        all.stream().filter(each -> NetUtil.isValidIpV4Address(each.host())).toList();
+    boolean sharesSocket =
+        all.stream().anyMatch(ListenAddress::isAnyIpv6)
+            && (all.stream().anyMatch(ListenAddress::isAnyIpv4)
+                || (!usesEpoll && !ipv4.isEmpty() && ipv4.size() == all.size() - 1));
+    if (!sharesSocket) {
       return all;
     }
-    boolean isOptional = all.stream().allMatch(ListenAddress::isOptional);
-    return List.of(new ListenAddress(EVERYWHERE, isOptional));
+    String text = ipv4.stream().map(ListenAddress::host).collect(joining(" ", "", " ::*"));
+    return List.of(new ListenAddress(text, all.stream().allMatch(ListenAddress::isOptional)));
   }
 
   /** The host name or IP address; stars stand for all addresses of a family. */
   public String host() {
     return switch (text) {
-      case "*", EVERYWHERE -> "0.0.0.0";
+      case "*" -> ANY_IPV4;
       case "::*" -> "::";
-      default -> text;
+      default -> isShared() ? ANY_IPV4 : text;
     };
+  }
+
+  private boolean isShared() {
+    return text.contains(" ");
   }
 
   /** Whether this is the IPv6 wildcard or loopback address. */
@@ -62,7 +78,7 @@ public record ListenAddress(String text, boolean isOptional) {
   }
 
   private boolean isAnyIpv4() {
-    return !text.equals(EVERYWHERE) && isWildcard(4);
+    return !isShared() && isWildcard(4);
   }
 
   private boolean isAnyIpv6() {
@@ -83,7 +99,9 @@ public record ListenAddress(String text, boolean isOptional) {
           ? new EpollServerSocketChannel(SocketProtocolFamily.INET)
           : new NioServerSocketChannel(SelectorProvider.provider(), SocketProtocolFamily.INET);
     } else if (!usesEpoll) {
-      return isAnyIpv6() ? new Ipv6Channel() : new NioServerSocketChannel();
+      return isAnyIpv6() || isShared()
+          ? new Ipv6Channel(List.of(text.split(" ")))
+          : new NioServerSocketChannel();
     }
     ServerChannel channel = new EpollServerSocketChannel();
     if (isAnyIpv6() && Socket.isIPv6Preferred()) {
@@ -92,14 +110,22 @@ public record ListenAddress(String text, boolean isOptional) {
     return channel;
   }
 
-  /** Closes IPv4 connections as soon as they are accepted, since the JDK cannot refuse them. */
+  /** Closes connections to unlisted IPv4 addresses at once, since the JDK cannot refuse them. */
   private static final class Ipv6Channel extends NioServerSocketChannel {
+    private final List<String> hosts;
+
+    Ipv6Channel(List<String> hosts) {
+      this.hosts = hosts;
+    }
+
     @Override
     protected int doReadMessages(List<Object> accepted) throws Exception {
       int count = super.doReadMessages(accepted);
       if (count > 0
           && accepted.getLast() instanceof SocketChannel client
-          && client.localAddress().getAddress() instanceof Inet4Address) {
+          && client.localAddress().getAddress() instanceof Inet4Address local
+          && !hosts.contains(ANY_IPV4)
+          && !hosts.contains(local.getHostAddress())) {
         accepted.removeLast();
         client.unsafe().closeForcibly();
         return 0;

@@ -67,7 +67,10 @@ class TransportsTest {
     "auto, 0.0.0.0 ::, true, true",
     "nio, -::* *, true, true",
     "auto, * ::1, true, true",
-    "nio, * ::1, true, true"
+    "nio, * ::1, true, true",
+    "auto, 127.0.0.1 ::*, true, true",
+    "nio, -:: 127.0.0.1, true, true",
+    "nio, 127.0.0.2 ::*, false, true"
   })
   void wildcardAddress_standsForItsOwnFamily_onEveryPort(
       String transport, String bind, boolean hasIpv4, boolean hasIpv6, @TempDir Path directory)
