@@ -1,6 +1,7 @@
 package io.hydrion.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
@@ -10,6 +11,8 @@ import io.hydrion.testing.Integration;
 import io.hydrion.testing.Program;
 import io.hydrion.testing.TestPorts;
 import io.hydrion.testing.TestSocket;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -47,6 +50,16 @@ class HealthcheckTest {
       admin.call("AUTH", "right");
       admin.call("CLUSTER", "ADDSLOTSRANGE", "0", "16383");
       assertThat(passes(node, node.httpPort(), password, "")).isTrue();
+    }
+  }
+
+  @Test
+  void serverWithoutIpv4_isFound() throws Exception {
+    assumeTrue(NetworkInterface.getByInetAddress(InetAddress.getByName("::1")) != null);
+    try (Hydrion server = Hydrion.start(config().bind("::1").build())) {
+      assertThat(passes(server, server.httpPort(), "right", "")).isTrue();
+      assertThat(passes(server, server.httpPort(), "wrong", "")).as("by HTTP").isTrue();
+      assertThat(passes(server, server.httpPort(), "right", "--live")).isTrue();
     }
   }
 
