@@ -117,8 +117,8 @@ public final class TDigestValue extends Sketch {
   }
 
   /**
-   * Compresses the t-digest. Adjacent centroids are merged while their combined weight, times a
-   * scale factor, is at most q(1 - q) for the quantile q at each of their two ends.
+   * Compresses the t-digest to at most its capacity, since a larger one could not be loaded again.
+   * One pass is enough, unless the compression is tiny and the weight is huge.
    */
   private void compress() {
     double scale = compression / (2 * Math.PI * weight * StrictMath.log((double) weight));
@@ -126,6 +126,17 @@ public final class TDigestValue extends Sketch {
       return;
     }
     sort();
+    do {
+      mergeCentroids(scale);
+      scale /= 2;
+    } while (size > capacity());
+  }
+
+  /**
+   * Merges adjacent centroids while their combined weight, times the scale factor, is at most q(1 -
+   * q) for the quantile q at each of their two ends.
+   */
+  private void mergeCentroids(double scale) {
     int last = 0;
     double before = 0;
     for (int i = 1; i < size; i++) {

@@ -17,6 +17,7 @@ import java.io.InputStream;
 import java.nio.file.Files;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Random;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -191,5 +192,22 @@ class SketchCopiesTest extends StoreServers {
             + "426202000201020004000000000000000004000000000000f03f000c0050f0bdd3ff98c73c";
     CommandTest.run(client, "RESTORE", "t", "0", Bytes.string(HexFormat.of().parseHex(payload)));
     check(client, "TDIGEST.CDF t 4 5 6", List.of("0", "0.5", "1"));
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2, 3, 10})
+  void digestOfAnyWeight_canBeRestored(int compression) {
+    HydrionClient client = start("a").client();
+    Random random = new Random(1);
+    check(client, "TDIGEST.CREATE t COMPRESSION " + compression, "OK");
+    for (int doublings = 0; doublings < 48; doublings++) {
+      double top = doublings;
+      random.doubles(9).forEach(value -> check(client, "TDIGEST.ADD t " + (top + value), "OK"));
+      check(client, "TDIGEST.MERGE t 1 t", "OK");
+      String payload = (String) run(client, "DUMP t");
+      assertThat(CommandTest.run(client, "RESTORE", "copy", "0", payload, "REPLACE"))
+          .as("after %d doublings", doublings)
+          .isEqualTo("OK");
+    }
   }
 }
