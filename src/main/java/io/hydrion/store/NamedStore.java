@@ -306,7 +306,7 @@ public final class NamedStore implements EvictionPolicy.Store {
    */
   public boolean hasOutrunDisk() {
     long limit = options().maxmemory();
-    return memory() > limit + limit / 64;
+    return memory() - limit > limit / 64;
   }
 
   /** Whether the values that do not fit in memory exceed the store's MAXDISK. */

@@ -11,8 +11,12 @@ import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.TestServers;
 import io.hydrion.config.ShutdownOption;
+import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.store.Keyspace;
 import io.hydrion.store.NamedStore;
+import io.hydrion.store.Stores;
 import io.hydrion.store.tier.DiskTier;
+import io.hydrion.store.type.ValueTypes;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.Nightly;
@@ -249,6 +253,14 @@ class TieringTest extends StoreServers {
       faults().afterRead.set(overtake);
       assertThat(wire.ask("STRLEN key-" + other)).isEqualTo(":500");
     }
+  }
+
+  @Test
+  void storeWithTheHighestLimit_makesNoWriterWait() {
+    String options = "s maxmemory " + Long.MAX_VALUE + " engine " + engine;
+    Stores stores = new Keyspace(1, 1, 1, ValueTypes.BUILT_IN).stores();
+    NamedStore store = stores.create(StoreDefinition.of(List.of(options.split(" "))));
+    assertThat(store.hasOutrunDisk()).isFalse();
   }
 
   @Test
