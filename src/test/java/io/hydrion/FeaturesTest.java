@@ -13,25 +13,33 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** docs/internals/features.md names a test for each feature. */
+/** The handbook names a test for each feature, and for each promise. */
 class FeaturesTest {
   /** Matches a Markdown table row other than the header, and captures its last cell. */
-  private static final Pattern ROW = Pattern.compile("(?m)^\\| (?!feature \\|).*\\| (.*) \\|$");
+  private static final Pattern ROW =
+      Pattern.compile("(?m)^\\| (?!feature \\||area \\|).*\\| (.*) \\|$");
 
   private static final Pattern TEST = Pattern.compile("`(\\w+Test)(?:#(\\w+))?`");
 
   @Test
   void eachFeature_namesTestsThatExist() throws IOException {
+    assertTestsExist(Files.readString(Path.of("docs/internals/features.md")));
+  }
+
+  @Test
+  void eachPromise_namesTestsThatExist() throws IOException {
+    String page = Files.readString(Path.of("docs/internals/testing.md"));
+    assertTestsExist(page.split("## Promises and their tests")[1].split("##")[0]);
+  }
+
+  private static void assertTestsExist(String tables) throws IOException {
     Map<String, List<Path>> sources;
     try (Stream<Path> own = Files.walk(Path.of("src/test/java"));
         Stream<Path> examples = Files.walk(Path.of("examples"))) {
       sources = Stream.concat(own, examples).collect(groupingBy(path -> "" + path.getFileName()));
     }
     List<String> cells =
-        ROW.matcher(Files.readString(Path.of("docs/internals/features.md")))
-            .results()
-            .flatMap(row -> Stream.of(row.group(1).split(", ")))
-            .toList();
+        ROW.matcher(tables).results().flatMap(row -> Stream.of(row.group(1).split(", "))).toList();
     List<String> missing = new ArrayList<>();
     for (String cell : cells) {
       var test = TEST.matcher(cell);
