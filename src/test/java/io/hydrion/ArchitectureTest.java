@@ -359,7 +359,6 @@ class ArchitectureTest {
             "ReplicationApplier",
             "SlotFilter",
             // These implement a part of specific commands.
-            "Authorization", // REPLCONF
             "InfoSections", // SHUTDOWN and XREADGROUP
             "InvalidationRelay", // CLIENT TRACKING
             "Throttle", // AUTH and HELLO

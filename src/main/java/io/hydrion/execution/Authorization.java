@@ -7,6 +7,7 @@ import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.spec.Arguments;
 import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.WordArguments;
 import io.hydrion.security.acl.AclLog;
 import io.hydrion.security.acl.Denial;
@@ -68,11 +69,7 @@ public final class Authorization {
    * @return the error to reply; null when the command may run
    */
   public static @Nullable String refuse(Session session, Request request) {
-    if (session.peer() == Session.Peer.NODE
-        && (request.command().name().equals("replconf")
-            || request.command().name().equals("asking"))) {
-      // Another cluster node sends these itself: REPLCONF switches the user on whose behalf it
-      // forwards commands, and ASKING follows a key that has migrated.
+    if (session.peer() == Session.Peer.NODE && request.command().has(CommandTrait.SENT_BY_PROXY)) {
       return null;
     }
     Denial denial = check(session, request, session.nextDatabase(), contextOf(session));

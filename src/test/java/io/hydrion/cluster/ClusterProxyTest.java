@@ -433,6 +433,20 @@ class ClusterProxyTest extends TwoNodes {
   }
 
   @Test
+  void forwardedTransaction_staysOne_ifItsUserMayNoLongerSendMulti() {
+    call(first, "ACL SETUSER app on nopass ~* +@all");
+    try (Jedis client = connect(first)) {
+      client.auth("app", "x");
+      call(client, "MULTI");
+      call(client, "INCR a");
+      call(client, "INCR a");
+      call(first, "ACL SETUSER app -multi");
+      awaitReply(second, "ACL GETUSER app", "-multi");
+      assertThat(call(client, "EXEC")).isEqualTo("[1, 2]");
+    }
+  }
+
+  @Test
   void restoredFunctions_reachAllNodes() {
     try (Jedis client = connect(first)) {
       client.functionLoad(LIBRARY);

@@ -113,6 +113,7 @@ public final class ClusterCommands {
         connection("ASKING", FAST, "Lets the next command use a slot that is still being moved.")
             .trait(CommandTrait.BINDS_CONNECTION)
             .trait(CommandTrait.NOT_RATE_LIMITED)
+            .trait(CommandTrait.SENT_BY_PROXY)
             .run(onShardedNode(ClusterCommands::asking)),
         connection(
                 "READONLY",

@@ -48,6 +48,7 @@ public final class TransactionCommands {
                 "1.2.0",
                 NOSCRIPT | LOADING | STALE | FAST | ALLOW_BUSY | NOT_QUEUED)
             .trait(CommandTrait.NOT_RATE_LIMITED)
+            .trait(CommandTrait.SENT_BY_PROXY)
             .complexity("O(1)")
             .summary("Starts a transaction: further commands are queued until EXEC.")
             .run(this::multi),

@@ -76,6 +76,7 @@ public final class ReplicationCommands {
         row("REPLCONF", -1, "server", "3.0.0", ADMIN | NOSCRIPT | LOADING | STALE | ALLOW_BUSY)
             .syscmd()
             .audit(AuditPolicy.NONE)
+            .trait(CommandTrait.SENT_BY_PROXY)
             .complexity("O(1)")
             .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Tells the server what a replica supports and requests.")

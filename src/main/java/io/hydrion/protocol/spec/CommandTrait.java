@@ -107,6 +107,12 @@ public enum CommandTrait {
    */
   REMOTELY_CALLABLE,
 
+  /**
+   * A node adds the command to those that it forwards for a client, so that client's user needs no
+   * permission for it.
+   */
+  SENT_BY_PROXY,
+
   // ---- Sentinel
 
   /** The command is also available on {@code sentinel-port}. */
