@@ -198,7 +198,9 @@ final class SlotInterceptor extends ClusterInterceptor {
       boolean isProxied = proxy.serves(session) || session.peer() == Session.Peer.NODE;
       request.worker().admission = isUp ? new Admitted(view, routing.slot(), isProxied) : null;
     }
-    if (verdict == Routing.Verdict.RUN && view.isHeld(routing.slot())) {
+    if (isUp && routing.slot() < 0 && needsSlotOwner(request, view)) {
+      return "MOVED " + address(request.session(), 0, view.topology().owner(0));
+    } else if (verdict == Routing.Verdict.RUN && view.isHeld(routing.slot())) {
       return HELD;
     } else if ((verdict != Routing.Verdict.RUN || (routing.slot() < 0 && request.isWrite()))
         && isOutdated(request, view)) {
@@ -228,6 +230,25 @@ final class SlotInterceptor extends ClusterInterceptor {
       case DOWN -> Errors.CLUSTER_DOWN;
       case READS_ONLY -> Errors.CLUSTER_DOWN + " and only accepts read commands";
     };
+  }
+
+  /**
+   * Whether the proxy must forward a script or function command that has no keys, because this node
+   * owns no slot. A new primary gets the function libraries only with its first slot, and a replica
+   * refuses scripts that may write.
+   */
+  private boolean needsSlotOwner(Request request, TopologyView view) {
+    if (!proxy.serves(request.session()) || request.session().watched().watchedKeys() > 0) {
+      return false;
+    }
+    boolean[] usesCode = {false};
+    request.forEachCommand(
+        each ->
+            usesCode[0] |=
+                each.command().runsScript() || each.command().has(CommandTrait.READS_FUNCTIONS));
+    return usesCode[0]
+        && view.topology().owner(0) != null
+        && view.topology().slotOwners().stream().noneMatch(view::isSelf);
   }
 
   /**

@@ -457,6 +457,31 @@ class ClusterProxyTest extends TwoNodes {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void keylessScriptsAndFunctions_workThroughANodeWithoutSlots(boolean isReplica)
+      throws IOException {
+    try (Jedis client = connect(first)) {
+      client.functionLoad(LIBRARY);
+    }
+    Hydrion node = join();
+    if (isReplica) {
+      call(second, "CONFIG SET repl-diskless-sync-delay 0");
+      call(node, "CLUSTER REPLICATE " + id(second));
+      awaitReply(node, "INFO replication", "master_link_status:up");
+    }
+    try (Jedis client = connect(node);
+        Jedis other = connect(first)) {
+      assertThat(call(client, "FCALL f 0")).isEqualTo("7");
+      assertThat(client.functionList()).hasSize(1);
+      assertThat(client.functionDump()).isEqualTo(other.functionDump());
+      assertThat(client.evalsha(client.scriptLoad("#!lua\nreturn 1"))).isEqualTo(1L);
+      var transaction = client.multi();
+      transaction.fcall("f", List.of(), List.of());
+      assertThat(transaction.exec()).containsExactly(7L);
+    }
+  }
+
   @Test
   void keylessWritesThatClientsSendToAllShards_areScatteredByTheProxy() {
     assertThat(TestServers.backend(first).context().commands().all())
