@@ -4,6 +4,8 @@ import static java.util.Objects.requireNonNull;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.POJONode;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.HttpErrors;
@@ -51,6 +53,9 @@ public final class TransactionRoutes implements Routes {
       return old
       """;
 
+  /** The most that a SET adds to a store or a log record besides its key and value, in bytes. */
+  private static final int SET_BYTES = 96;
+
   /**
    * One GET or SET of the transaction. The values of all SETs are kept separately in one buffer, as
    * bulk strings.
@@ -86,17 +91,35 @@ public final class TransactionRoutes implements Routes {
 
   private static void run(
       Exchange exchange, OutputBuffer script, List<Operation> operations, OutputBuffer values) {
-    // A store would refuse a later SET only after the earlier ones have been applied.
-    NamedStore store = exchange.backend().context().keyspace().stores().of(exchange.database());
-    if (store != null && !store.canHold(values.length())) {
-      throw new HttpException(503, store.tooLarge());
-    }
+    checkSize(exchange, operations, values);
     exchange.run(
         script,
         replies -> {
           respond(exchange, operations, values, replies);
           values.release();
         });
+  }
+
+  /**
+   * Refuses writes that might not all fit into their store or their log record. The script would
+   * find that out only after the earlier ones have been applied.
+   */
+  private static void checkSize(
+      Exchange exchange, List<Operation> operations, OutputBuffer values) {
+    List<Operation> sets = operations.stream().filter(Operation::isSet).toList();
+    if (sets.size() < 2) {
+      return;
+    }
+    // A key is logged twice if its store gives it a TTL.
+    long bytes =
+        values.length() + sets.stream().mapToLong(set -> 2L * set.key.length + SET_BYTES).sum();
+    ServerContext server = exchange.backend().context();
+    NamedStore store = server.keyspace().stores().of(exchange.database());
+    if (store != null && !store.canHold(bytes)) {
+      throw new HttpException(503, store.tooLarge());
+    } else if (bytes > server.budget().work().limit() / 3) {
+      throw new HttpException(503, NoMemoryException.WORK_ERROR);
+    }
   }
 
   private static List<Operation> operations(JsonNode body, OutputBuffer values) {

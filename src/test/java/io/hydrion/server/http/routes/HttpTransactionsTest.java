@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
+import java.util.StringJoiner;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -180,6 +181,30 @@ class HttpTransactionsTest {
     for (String number : List.of("19.90", "12345678901234567890.12", "1e400", "-0")) {
       execute("{\"cmd_type\":\"SET\",\"key\":%s,\"value\":%s}".formatted(number, number));
       assertThat(HTTP.server.client().get(number)).isEqualTo(number);
+    }
+  }
+
+  @Test
+  void execute_keysThatOverrunTheStore_appliesNothing() {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      var client = http.server.client();
+      client.call("STORE.CREATE", "small", "MAXMEMORY", "1mb", "POLICY", "noeviction");
+      StringJoiner body = new StringJoiner(",", "{\"commands\":[", "]}");
+      for (int i = 0; i < 3000; i++) {
+        body.add(set(i + "k".repeat(1000), "1"));
+      }
+      assertThat(http.post("/v1/execute?store=small", body.toString())).startsWith("503 ");
+      assertThat(http.get("/cache/0" + "k".repeat(1000) + "?store=small")).startsWith("404 ");
+    }
+  }
+
+  @Test
+  void execute_writesThatMightExhaustWorkMemory_areRefusedBeforeTheFirst() {
+    try (HttpServerFixture http = new HttpServerFixture("work-memory", "16mb")) {
+      String value = "v".repeat(3 << 20);
+      String body = "{\"commands\":[" + set("a", value) + "," + set("b", value) + "]}";
+      assertThat(http.post("/v1/execute", body).substring(0, 20)).startsWith("503 ");
+      assertThat(http.server.client().call("DBSIZE")).isEqualTo(0L);
     }
   }
 
