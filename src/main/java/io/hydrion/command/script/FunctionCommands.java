@@ -234,7 +234,7 @@ public final class FunctionCommands {
         if (++i == request.argc()) {
           throw new CommandError("ERR library name argument was not given");
         }
-        pattern = request.copy(i);
+        pattern = Bytes.of(Bytes.lower(request.text(i)));
       } else {
         throw new CommandError("ERR Unknown argument " + request.textUpToNul(i));
       }
@@ -242,7 +242,7 @@ public final class FunctionCommands {
     byte[] wanted = pattern;
     List<FunctionLibrary> shown =
         functions().libraries().stream()
-            .filter(l -> wanted == null || Glob.matches(wanted, Bytes.of(l.name())))
+            .filter(l -> wanted == null || Glob.matches(wanted, Bytes.of(Bytes.lower(l.name()))))
             .toList();
     out.array(shown.size());
     for (FunctionLibrary library : shown) {

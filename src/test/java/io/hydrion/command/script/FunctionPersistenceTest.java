@@ -28,6 +28,14 @@ class FunctionPersistenceTest {
     return Hydrion.start(KeptServers.config(directory, "appendonly", isLogged));
   }
 
+  @Test
+  void list_matchesLibraryNamesInAnyCase() {
+    try (Hydrion server = start("no")) {
+      run(server.client(), "FUNCTION", "LOAD", LIBRARY.replace("name=lib", "name=Lib"));
+      assertThat(run(server.client(), "FUNCTION", "LIST", "LIBRARYNAME", "lI*")).contains("Lib");
+    }
+  }
+
   @ParameterizedTest
   @CsvSource({"no, SAVE", "yes, PING", "yes, DEBUG RELOAD", "yes, DEBUG LOADAOF"})
   void functions_areThereAfterARestart(String isLogged, String command) {
