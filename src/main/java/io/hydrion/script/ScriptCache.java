@@ -27,12 +27,11 @@ final class ScriptCache {
   private static final int EVALUATED_MAX = 500;
 
   /**
-   * The memory limit is divided by these numbers to get the cache quotas for EVAL scripts and for
-   * SCRIPT LOAD scripts.
+   * The maximum cache quota in bytes for EVAL scripts, since the memory limit may far exceed the
+   * heap. Clients rely on the quota being generous: many send a script once, and afterwards call it
+   * by its SHA-1 even in a transaction, where they cannot recover from NOSCRIPT.
    */
-  private static final int EVALUATED_SHARE = 25;
-
-  private static final int LOADED_SHARE = 4;
+  private static final long EVALUATED_BYTES_MAX = Runtime.getRuntime().maxMemory() / 8;
 
   /**
    * The minimum cache quota in bytes for EVAL scripts, and likewise for SCRIPT LOAD scripts,
@@ -92,7 +91,7 @@ final class ScriptCache {
   private synchronized Script add(ByteKey body, boolean forGood) throws InvalidScriptException {
     Script script = byBody.get(body);
     boolean isNew = script == null || script.isTransient;
-    if (forGood && isNew && codeBytes - evaluatedBytes > share(LOADED_SHARE)) {
+    if (forGood && isNew && codeBytes - evaluatedBytes > share(Long.MAX_VALUE)) {
       throw new CommandError("OOM loaded scripts take a quarter of the memory; use SCRIPT FLUSH");
     }
     if (script == null) {
@@ -100,7 +99,7 @@ final class ScriptCache {
       script.isTransient = !forGood;
       script.lastUse = ++uses;
       if (!forGood) {
-        long space = share(EVALUATED_SHARE) - script.chunk.bytes();
+        long space = share(EVALUATED_BYTES_MAX) - script.chunk.bytes();
         while (evaluated.size() >= EVALUATED_MAX
             || (!evaluated.isEmpty() && evaluatedBytes > space)) {
           evictOne();
@@ -119,8 +118,9 @@ final class ScriptCache {
     return script;
   }
 
-  private long share(int parts) {
-    return Math.max(SHARE_MIN, memoryLimit.getAsLong() / parts);
+  /** Returns a cache quota: a quarter of the memory limit, but at most {@code most} bytes. */
+  private long share(long most) {
+    return Math.max(SHARE_MIN, Math.min(most, memoryLimit.getAsLong() / 4));
   }
 
   private void enqueue(Script script) {

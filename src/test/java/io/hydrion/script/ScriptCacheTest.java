@@ -2,6 +2,7 @@ package io.hydrion.script;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.hydrion.protocol.spec.CommandTable;
 import java.util.HashSet;
@@ -38,5 +39,29 @@ class ScriptCacheTest {
       assertEquals(evaluated.size() + loaded.size(), cache.size());
     }
     assertEquals(loaded.size(), cache.loadedSources().size());
+  }
+
+  /** Returns a script of the size that job queue libraries send. */
+  private static byte[] largeScript(int number) {
+    String line = "redis.call('HSET', KEYS[1], 'field', ARGV[1] .. ARGV[2])\n";
+    return (line.repeat(300) + "return " + number).getBytes(US_ASCII);
+  }
+
+  @Test
+  void smallServer_keepsTheLargeScriptsOfAnApplication() throws InvalidScriptException {
+    ScriptCache small = new ScriptCache(new CommandTable(), () -> 64L << 20);
+    for (int i = 0; i < 45; i++) {
+      small.get(largeScript(i), false);
+    }
+    assertEquals(0, small.evicted());
+  }
+
+  @Test
+  void evaluatedScripts_leaveMostOfTheMemoryToKeys() throws InvalidScriptException {
+    ScriptCache small = new ScriptCache(new CommandTable(), () -> 20L << 20);
+    for (int i = 0; i < 45; i++) {
+      small.get(largeScript(i), false);
+      assertTrue(small.codeBytes() <= 5 << 20);
+    }
   }
 }
