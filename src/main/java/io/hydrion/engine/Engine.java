@@ -50,6 +50,7 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Transactions;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.change.KeyListeners;
+import io.hydrion.execution.change.KeysInTransit;
 import io.hydrion.execution.change.Watches;
 import io.hydrion.execution.dispatch.AuditedCommands;
 import io.hydrion.execution.dispatch.ClientLifecycle;
@@ -319,6 +320,7 @@ public final class Engine implements AutoCloseable {
         sessions,
         keyListeners,
         new Watches(keyspace, keyListeners),
+        new KeysInTransit(keyListeners),
         new Tracking(settings, budget, cron, keyListeners, flags),
         new BlockedClients(keyspace),
         new PubSub(),

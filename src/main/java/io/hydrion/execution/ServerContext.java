@@ -2,6 +2,7 @@ package io.hydrion.execution;
 
 import io.hydrion.config.Settings;
 import io.hydrion.execution.change.KeyListeners;
+import io.hydrion.execution.change.KeysInTransit;
 import io.hydrion.execution.change.Watches;
 import io.hydrion.execution.context.ClientControls;
 import io.hydrion.execution.context.ServerData;
@@ -49,6 +50,7 @@ public record ServerContext(
     Sessions sessions,
     KeyListeners keyListeners,
     Watches watches,
+    KeysInTransit keysInTransit,
     Tracking tracking,
     BlockedClients waiters,
     PubSub pubSub,

@@ -1,5 +1,6 @@
 package io.hydrion.cluster;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -12,6 +13,9 @@ import io.hydrion.testing.Integration;
 import io.hydrion.testing.Nightly;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.time.Duration;
 import java.util.BitSet;
 import java.util.List;
@@ -214,6 +218,29 @@ class ClusterMoveTargetTest extends TwoNodes {
           .isCompletedExceptionally();
     }
     assertThat(call(first, "GET b")).isEqualTo("1");
+  }
+
+  /** The target may have an outdated copy, which MIGRATE has yet to replace or delete. */
+  @Test
+  void keyThatIsDeletedInTransit_isServedByTheSource() throws Exception {
+    call(first, "SET b old");
+    String setSlot = "CLUSTER SETSLOT " + slot("b");
+    assertThat(call(second, setSlot + " IMPORTING " + id(first))).isEqualTo("OK");
+    assertThat(call(first, setSlot + " MIGRATING " + id(second))).isEqualTo("OK");
+    try (ServerSocket target = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"));
+        Jedis client = direct(first)) {
+      String migrate = "MIGRATE 127.0.0.1 %d b 0 60000".formatted(target.getLocalPort());
+      FutureTask<String> reply = new FutureTask<>(() -> call(first, migrate));
+      Thread.ofVirtual().start(reply);
+      try (Socket link = target.accept()) {
+        assertThat(call(client, "DEL b")).isEqualTo("1");
+        assertThat(call(client, "GET b")).isEqualTo("null");
+        assertThat(call(client, "SET b new")).isEqualTo("OK");
+        link.getOutputStream().write("+OK\r\n+OK\r\n".getBytes(UTF_8));
+        assertThat(reply.get()).isEqualTo("OK");
+      }
+      assertThat(call(client, "GET b")).startsWith("ASK ");
+    }
   }
 
   @Test

@@ -117,11 +117,6 @@ public final class DumpCommands {
     return payload(request, entry).size() - 1 - FOOT_BYTES;
   }
 
-  /** The checksum of a payload: payloads of the same length and checksum are considered equal. */
-  static long sum(RdbOutput payload) {
-    return Bytes.getLong(payload.array(), payload.size() - 8);
-  }
-
   /** The parsed options of RESTORE; {@code error} is empty if they are valid. */
   private static final class Options {
     boolean replaces;

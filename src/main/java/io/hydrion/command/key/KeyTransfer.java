@@ -3,12 +3,14 @@ package io.hydrion.command.key;
 import io.hydrion.command.key.MigrateCommand.Options;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.change.KeysInTransit;
+import io.hydrion.execution.change.KeysInTransit.Claim;
 import io.hydrion.execution.session.Sessions;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.protocol.RespClient;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
-import io.hydrion.store.Partition;
+import io.hydrion.util.ByteKey;
 import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.Network;
 import java.io.IOException;
@@ -16,7 +18,9 @@ import java.net.ConnectException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -29,6 +33,9 @@ final class KeyTransfer {
    * If it has changed meanwhile, it is sent again and replaces the copy; if it has been deleted,
    * the copy is deleted too. After two such rounds, everything happens under the locks, where
    * nothing can change. In a transaction, where the client cannot wait, this is so from the start.
+   *
+   * The keys of a batch are claimed until they have been checked; see KeysInTransit. A transfer that
+   * needs a key of another one waits for it, and has no claim of its own meanwhile.
    *
    * Keys are sent in batches, so that neither memory nor the time under the locks depends on their
    * number.
@@ -44,44 +51,33 @@ final class KeyTransfer {
   private static final String CONNECTING = TROUBLE + "connecting to the client";
   private static final String WRITING = TROUBLE + "writing to target instance";
   private static final String READING = TROUBLE + "reading to target instance";
+  private static final String CLAIMED = "TRYAGAIN Another MIGRATE is sending one of the keys";
 
   /** What is sent for one key: its payload, or its deletion. */
   private static final class Payload {
     final int argument;
     final byte[] key;
     final boolean isGone;
-    final long expireAt;
     final long ttl;
-    final int size;
-    final long sum;
 
     /** The key's DUMP payload; null if the key has been deleted or the payload has been sent. */
     @Nullable RdbOutput payload;
 
     boolean accepted;
 
-    Payload(int argument, byte[] key, @Nullable RdbOutput payload, long expireAt, long ttl) {
+    Payload(int argument, byte[] key, @Nullable RdbOutput payload, long ttl) {
       this.argument = argument;
       this.key = key;
       this.payload = payload;
-      this.expireAt = expireAt;
       this.ttl = ttl;
       isGone = payload == null;
-      size = payload == null ? 0 : payload.size();
-      sum = payload == null ? 0 : DumpCommands.sum(payload);
-    }
-
-    /**
-     * Whether another payload equals the one that was sent, judged by length and 64-bit checksum.
-     */
-    boolean isSame(RdbOutput other) {
-      return size == other.size() && sum == DumpCommands.sum(other);
     }
   }
 
   private final Sessions sessions;
   private final Supplier<Network> currentNetwork;
   private final Options options;
+  private final KeysInTransit inTransit;
 
   /** Whether this server is in a sharded cluster, where the target may not own the slot yet. */
   private final boolean isClustered;
@@ -97,6 +93,12 @@ final class KeyTransfer {
 
   private final List<Payload> batch = new ArrayList<>();
 
+  /** The claim on the keys of the batch, and on those that must be sent again. */
+  private Claim claim;
+
+  /** Whether any key has been found. */
+  private boolean hasKeys;
+
   /** How many times the keys of the batch have been sent before. */
   private int round;
 
@@ -110,8 +112,8 @@ final class KeyTransfer {
   /** Whether the connection to the target has failed, so that nothing more can be sent. */
   private boolean broken;
 
-  /** Whether the current batch is waiting to be sent in the background, without locks. */
-  private boolean awaits;
+  /** How often the transfer has been continued. */
+  private int turns;
 
   private String targetError = "";
   private String ownError = "";
@@ -127,6 +129,8 @@ final class KeyTransfer {
     isClustered = request.settings().isSharded();
     database = request.db().index();
     this.options = options;
+    inTransit = request.worker().context().keysInTransit();
+    claim = inTransit.newClaim(database);
     for (int key : keys) {
       waiting.add(key);
     }
@@ -137,25 +141,52 @@ final class KeyTransfer {
    * done.
    */
   void proceed(Request request, RespWriter out) {
+    int turn = ++turns;
+    Runnable task = null;
     try {
-      settle(request);
-      gather(request);
-      while (!batch.isEmpty() && !awaits) {
-        if (request.suspension().mayBlock() && round < ROUNDS_WITHOUT_LOCKS) {
-          awaits = true;
-        } else {
-          exchange();
-          settle(request);
-          gather(request);
-        }
-      }
+      task = advance(request);
     } finally {
-      closeUnlessAwaiting();
+      if (task == null) {
+        end();
+      }
     }
-    if (awaits) {
-      request.suspension().awaitToWrite(this::exchange, this::proceed, this::closeUnlessAwaiting);
-    } else {
+    if (task == null) {
       reply(out);
+      return;
+    }
+    Runnable endUnlessContinued =
+        () -> {
+          if (turns == turn) {
+            end();
+          }
+        };
+    request.suspension().awaitToWrite(task, this::proceed, endUnlessContinued);
+  }
+
+  /** Returns what must be done next without the locks, or null if the transfer is over. */
+  private @Nullable Runnable advance(Request request) {
+    while (true) {
+      settle(request);
+      Claim other = gather(request);
+      boolean mayWait = request.suspension().mayBlock();
+      if (other != null && mayWait) {
+        return () -> await(other);
+      } else if (other != null) {
+        ownError = CLAIMED;
+        return null;
+      } else if (batch.isEmpty()) {
+        return null;
+      } else if (mayWait && round < ROUNDS_WITHOUT_LOCKS) {
+        return this::exchange;
+      }
+      exchange();
+    }
+  }
+
+  private void await(Claim other) {
+    if (!other.awaitRelease()) {
+      ownError = WRITING;
+      broken = true;
     }
   }
 
@@ -165,33 +196,54 @@ final class KeyTransfer {
     } else if (!ownError.isEmpty()) {
       out.error(ownError);
     } else {
-      out.ok();
+      out.simple(hasKeys ? "OK" : "NOKEY");
     }
   }
 
-  /** Fills the next batch, starting with keys that must be resent. */
-  private void gather(Request request) {
+  /**
+   * Fills and claims the next batch, starting with keys that must be resent.
+   *
+   * @return the claim of another transfer if that keeps the batch empty, or else null
+   */
+  private @Nullable Claim gather(Request request) {
     batch.clear();
+    claim.release();
     if (broken) {
-      return;
+      return null;
     }
+    claim = inTransit.newClaim(database);
+    changed.forEach(argument -> claim.add(request.key(argument)));
     boolean again = !changed.isEmpty();
     Deque<Integer> source = again ? changed : waiting;
     round = again ? round + 1 : 0;
     long bytes = 0;
     while (!source.isEmpty() && bytes < BATCH_BYTES) {
+      Entry entry = request.key(source.element());
+      Claim other = inTransit.claimOf(database, entry);
+      if (other != null && other != claim) {
+        if (batch.isEmpty()) {
+          return other;
+        }
+        break;
+      }
       int argument = source.remove();
-      Entry entry = request.key(argument);
       if (request.db().peek(entry)) {
         RdbOutput payload = DumpCommands.payload(request, entry);
-        long ttl = entry.hasExpiry() ? entry.expireAt() - request.now() : 0;
-        batch.add(new Payload(argument, request.copy(argument), payload, entry.expireAt(), ttl));
+        // A TTL of 0 would mean that the key never expires.
+        long ttl = entry.hasExpiry() ? Math.max(1, entry.expireAt() - request.now()) : 0;
+        batch.add(new Payload(argument, request.copy(argument), payload, ttl));
         bytes += payload.size() + request.length(argument) + PARCEL_BYTES;
+        claim.add(entry);
+        hasKeys = true;
       } else if (again) {
-        batch.add(new Payload(argument, request.copy(argument), null, Partition.NEVER, 0));
+        batch.add(new Payload(argument, request.copy(argument), null, 0));
         bytes += request.length(argument) + PARCEL_BYTES;
       }
     }
+    if (!batch.isEmpty()) {
+      claim.listen();
+    }
+    return null;
   }
 
   /**
@@ -199,24 +251,19 @@ final class KeyTransfer {
    * changed meanwhile.
    */
   private void settle(Request request) {
-    if (options.copies()) {
+    if (options.copies() || staysHere) {
       return;
     }
-    // A key may be in the batch twice: all of them are checked before any is deleted.
-    List<Payload> moved = new ArrayList<>();
-    for (Payload parcel : batch) {
-      if (parcel.accepted) {
-        if (isUnchanged(request, parcel)) {
-          moved.add(parcel);
-        } else {
-          changed.add(parcel.argument);
-        }
-      }
-    }
+    Set<ByteKey> seen = new HashSet<>(); // a key may be in the batch twice
     List<Payload> deleted = new ArrayList<>();
-    for (Payload parcel : moved) {
+    for (Payload parcel : batch) {
+      if (!parcel.accepted || !seen.add(new ByteKey(parcel.key))) {
+        continue;
+      }
       Entry entry = request.key(parcel.argument);
-      if (!staysHere && request.db().peek(entry)) {
+      if (claim.hasChanged(parcel.key)) {
+        changed.add(parcel.argument);
+      } else if (request.db().peek(entry)) {
         request.db().delete(entry, "del");
         deleted.add(parcel);
       }
@@ -227,19 +274,8 @@ final class KeyTransfer {
     }
   }
 
-  private static boolean isUnchanged(Request request, Payload parcel) {
-    Entry entry = request.key(parcel.argument);
-    if (!request.db().peek(entry)) {
-      return parcel.isGone || parcel.expireAt <= request.now();
-    }
-    return !parcel.isGone
-        && parcel.expireAt == entry.expireAt()
-        && parcel.isSame(DumpCommands.payload(request, entry));
-  }
-
   /** Sends the batch and reads the replies. */
   private void exchange() {
-    awaits = false;
     boolean ended = false;
     String trouble = CONNECTING;
     try {
@@ -363,10 +399,9 @@ final class KeyTransfer {
     return true;
   }
 
-  private void closeUnlessAwaiting() {
-    if (!awaits) {
-      close();
-    }
+  private void end() {
+    claim.release();
+    close();
   }
 
   private void close() {

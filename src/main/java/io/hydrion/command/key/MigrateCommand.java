@@ -105,10 +105,6 @@ public final class MigrateCommand {
       throw new CommandError(Errors.NOT_INTEGER);
     }
     int[] keys = present(request, firstKey, endKey);
-    if (keys.length == 0) {
-      out.simple("NOKEY");
-      return;
-    }
     Options options =
         new Options(
             request.textUpToNul(1),

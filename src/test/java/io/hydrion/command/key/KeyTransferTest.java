@@ -24,6 +24,8 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests MIGRATE when the target server or the network fails, or another client interferes. */
 class KeyTransferTest {
@@ -48,6 +50,7 @@ class KeyTransferTest {
         .atMost(5, TimeUnit.SECONDS)
         .until(() -> EngineParts.executor(engine).background().size() == 0);
     assertThat(network.open).hasValue(0);
+    assertThat(engine.context().keyListeners().isActive()).isFalse();
     engine.close();
   }
 
@@ -217,7 +220,7 @@ class KeyTransferTest {
     other.call("SET", "k", "0");
     network.script =
         words -> {
-          other.call("PEXPIRE", "k", "70000");
+          other.call("PEXPIRE", "k", "70000", "NX");
           return "+OK\r\n";
         };
     assertThat(migrate("k", "0", "10")).isEqualTo("OK");
@@ -274,6 +277,67 @@ class KeyTransferTest {
         };
     assertThat(migrate("k", "0", "10")).isEqualTo("OK");
     assertThat(sent()).containsExactly("RESTORE k 100 payload");
+  }
+
+  /** Runs commands of another client while the first key is on its way. */
+  private void meanwhile(Runnable commands) {
+    network.script =
+        words -> {
+          if (network.commands.size() == 1) {
+            commands.run();
+          }
+          return words.contains("DEL") ? ":1\r\n" : "+OK\r\n";
+        };
+  }
+
+  /** The target has moved the key back, and is about to delete its own copy. */
+  @Test
+  void keyThatIsRestoredWithTheSameValue_isSentAgain() {
+    other.call("SET", "k", "v");
+    meanwhile(() -> other.call("RESTORE", "k", "0", network.commands.getFirst().get(3), "REPLACE"));
+    assertThat(migrate("k", "0", "10")).isEqualTo("OK");
+    assertThat(sent()).containsExactly("RESTORE k 0 payload", "RESTORE k 0 payload REPLACE");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "XGROUP SETID k g $, RESTORE k 0 payload REPLACE",
+    "XREADGROUP GROUP g c STREAMS k >, RESTORE k 0 payload REPLACE",
+    "RENAME k j, DEL k",
+    "FLUSHALL, DEL k",
+    "SWAPDB 1 0, DEL k"
+  })
+  void everyKindOfChange_reachesTheTargetOnce(String change, String repeated) {
+    other.call("XADD", "k", "1", "a", "b");
+    other.call("XGROUP", "CREATE", "k", "g", "0");
+    meanwhile(() -> other.call(change.split(" ", -1)));
+    assertThat(migrate("", "0", "10", "REPLACE", "KEYS", "k", "k")).isEqualTo("OK");
+    assertThat(sent())
+        .containsExactly("RESTORE k 0 payload REPLACE", "RESTORE k 0 payload REPLACE", repeated);
+  }
+
+  @Test
+  void secondMigrationOfAKey_waitsForTheFirst() {
+    other.call("SET", "k", "v");
+    meanwhile(() -> other.call("MIGRATE", "target", "6379", "k", "0", "10", "REPLACE"));
+    assertThat(migrate("k", "0", "10", "REPLACE")).isEqualTo("OK");
+    assertThat(other.awaitReply()).isEqualTo("NOKEY");
+    assertThat(sent()).containsExactly("RESTORE k 0 payload REPLACE");
+  }
+
+  @Test
+  void secondMigrationOfAKey_isRefusedInATransaction() {
+    other.call("SET", "k", "v");
+    List<Object> replies = new ArrayList<>();
+    meanwhile(
+        () -> {
+          other.call("MULTI");
+          other.call("MIGRATE", "target", "6379", "k", "0", "10", "REPLACE");
+          replies.add(String.valueOf(other.call("EXEC")));
+        });
+    assertThat(migrate("k", "0", "10", "REPLACE")).isEqualTo("OK");
+    assertThat(replies).containsExactly("[-TRYAGAIN Another MIGRATE is sending one of the keys]");
+    assertThat(sent()).containsExactly("RESTORE k 0 payload REPLACE");
   }
 
   @Test
