@@ -16,6 +16,7 @@ import io.hydrion.persistence.log.LogWaiter;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.ReplySink;
 import io.hydrion.protocol.ReplyTooLargeException;
+import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.util.Buffers;
@@ -25,6 +26,7 @@ import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -77,6 +79,9 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   /** The extra buffer space reserved after a large value, for the rest of its reply. */
   private static final int TRAILING_BYTES = 120;
 
+  private static final byte[] NOT_RUN =
+      Bytes.of("-ERR not run, because the earlier replies have reached the size limit\r\n");
+
   private final Backend backend;
   private final AppendLogService durability;
   private final Worker worker;
@@ -118,6 +123,9 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
      * low, and error replies need space too.
      */
     boolean removes;
+
+    /** Whether replies beyond the size limit have been kept, so that no more commands may run. */
+    boolean isFull;
 
     Call(byte[] request, int length) {
       this.length = length;
@@ -246,6 +254,11 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     out.clear();
     out.setSink(null);
     isSuspended = session.isSuspended() && !session.isClosing();
+    if (session.awaitsReply()) {
+      // Another thread or node runs the command, and perhaps the next ones, without the size limit.
+      boolean onlyReads = worker.request().hasFlag(CommandFlags.READONLY) && call.at == call.length;
+      call.removes |= call.hasChanged || !onlyReads;
+    }
     boolean isTimeSliceOver =
         worker.isTimeSliceOver() && call.at < call.length && !session.isClosing();
     return !isSuspended && !isTimeSliceOver;
@@ -366,7 +379,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     call.barrier = call.barrier.followedBy(barrier, call.repliesLength);
     long most = ARRAY_MAX;
     if (repliesMax != 0) {
-      most = Math.min(most, call.removes ? 2L * repliesMax : repliesMax);
+      most = call.isFull ? most : Math.min(most, call.removes ? 2L * repliesMax : repliesMax);
       if (needed > most) {
         exceedsLimit = true;
         session.cutOff();
@@ -505,6 +518,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   private synchronized void takeServed(Call call) {
     if (!served.isEmpty()) {
       long needed = (long) call.repliesLength + servedBytes;
+      call.isFull = call.removes && repliesMax != 0 && needed > repliesMax;
       if (served.size() > 1
           && needed > call.replies.length
           && needed <= (repliesMax == 0 ? ARRAY_MAX : repliesMax)) {
@@ -522,6 +536,20 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       }
 
       served.clear();
+      if (call.isFull) {
+        refuseRest(call);
+      }
+    }
+  }
+
+  /** Answers each remaining command of a call with an error. */
+  private void refuseRest(Call call) {
+    byte[] rest = Arrays.copyOfRange(call.request, call.at, call.length);
+    call.at = call.length;
+    RespReader commands = new RespReader(rest, rest.length).withViews();
+    while (commands.hasNext()) {
+      commands.next();
+      append(call, NOT_RUN, NOT_RUN.length, ReplyBarrier.NONE);
     }
   }
 
