@@ -97,6 +97,12 @@ public final class RawHttp2 {
     return 65_535 + credits.getOrDefault(stream, 0);
   }
 
+  /** Lets the server send more bytes of a response, and flushes all buffered frames. */
+  public void grant(int stream, int bytes) throws IOException {
+    frame(WINDOW_UPDATE, 0, stream, ByteBuffer.allocate(4).putInt(bytes).array());
+    flush();
+  }
+
   /** Ends a request and flushes all buffered frames. */
   public void end(int stream) throws IOException {
     frame(DATA, END_STREAM, stream, Bytes.EMPTY);

@@ -337,6 +337,11 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     }
   }
 
+  /** Whether an HTTP/2 request or its response is still being transmitted. */
+  boolean hasOpenStreams() {
+    return !streams.isEmpty();
+  }
+
   private boolean isOpen(HttpServerRequest request) {
     return http2 != null && http2.connection().stream(request.streamId()) != null;
   }

@@ -286,6 +286,15 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     }
   }
 
+  /** Restarts the timeout while HTTP/2 is still transmitting a response that has been ended. */
+  @Override
+  public void write(ChannelHandlerContext ctx, Object message, ChannelPromise promise) {
+    if (requests == 0 && memory != null && memory.hasOpenStreams()) {
+      waitingSinceNanos = System.nanoTime();
+    }
+    ctx.write(message, promise);
+  }
+
   /** Closes the connection when the client keeps the server waiting for too long. */
   private void check(ChannelHandlerContext ctx) {
     if (!ctx.channel().isActive()) {

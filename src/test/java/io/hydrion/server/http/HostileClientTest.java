@@ -15,6 +15,7 @@ import java.net.http.HttpRequest.BodyPublishers;
 import java.time.Duration;
 import java.util.List;
 import java.util.StringJoiner;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -141,6 +142,30 @@ class HostileClientTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "[\"BLPOP\",\"a\",0]",
+        "[\"BLMPOP\",0,1,\"a\",\"LEFT\",\"COUNT\",1]",
+        "[\"BRPOPLPUSH\",\"a\",\"b\",0]"
+      })
+  void blockedPopBeyondTheLimit_isReturned_andLaterCommandsDoNotRun(String pop) {
+    try (HttpServerFixture http = new HttpServerFixture("http-max-body-size", "100000")) {
+      String element = "x".repeat(500_000);
+      CompletableFuture<String> response =
+          CompletableFuture.supplyAsync(
+              () -> http.post("/pipeline", "[" + pop + ",[\"INCR\",\"n\"],[\"PING\"]]"));
+      await().until(() -> http.info("blocked_clients") == 1);
+
+      http.server.client().call("RPUSH", "a", element);
+
+      assertThat(response.join().replace(element, "ELEMENT"))
+          .matches("200 .*ELEMENT.*(,\\{\"error\":\"ERR not run[^}]*}){2}]");
+      assertThat(http.server.client().call("EXISTS", "n")).isEqualTo(0L);
+      assertServes(http);
+    }
+  }
+
   @Test
   void jsonPopBeyondTheLimit_removesNothing() {
     try (HttpServerFixture http = new HttpServerFixture("http-max-body-size", "1000000")) {
@@ -202,6 +227,27 @@ class HostileClientTest {
           .endsWith("{\"result\":\"PONG\"}");
       assertThat(http.post("/blpop/none/2.5", ""))
           .isEqualTo("200 {\"result\":null}"); // http-timeout does not apply to a blocked command
+    }
+  }
+
+  @Test
+  @Integration
+  void http2Download_outlastsTheTimeout_whileItMakesProgress() throws IOException {
+    try (HttpServerFixture http = new HttpServerFixture("http-timeout", "2");
+        Socket socket = http.connect()) {
+      int steps = 16;
+      http.server.client().set("a", "x".repeat(1000 * steps));
+      RawHttp2 client = new RawHttp2(socket, 0);
+      int stream = client.request("GET", "/cache/a", false);
+      for (int i = 0; i < steps; i++) {
+        client.grant(stream, 1000);
+        http.server.client().call("BLPOP", "none", "0.2");
+      }
+      assertThat(client.response(stream, false)).containsEntry(":status", "200");
+
+      client.request("GET", "/cache/a", false);
+      client.flush();
+      assertThat(socket.getInputStream().readAllBytes()).hasSizeLessThan(1000);
     }
   }
 
