@@ -10,6 +10,7 @@ import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
@@ -66,7 +67,8 @@ public final class AuditLog implements AutoCloseable {
 
   // The following fields are guarded by this object's monitor.
   private final Deque<String> queue = new ArrayDeque<>();
-  private final AuditQuota activity = new AuditQuota("login-or-command", ACTIVITY_PER_PERIOD);
+  private final AuditQuota logins = new AuditQuota("login", ACTIVITY_PER_PERIOD);
+  private final AuditQuota commands = new AuditQuota("command", ACTIVITY_PER_PERIOD);
   private final AuditQuota denials = new AuditQuota("denied", DENIALS_PER_PERIOD);
 
   /**
@@ -123,7 +125,7 @@ public final class AuditLog implements AutoCloseable {
   public void login(Actor actor, String method, boolean isAccepted) {
     if (isOn
         && (isAccepted
-            ? admits(activity, "login", actor, actor.user())
+            ? admits(logins, "login", actor, actor.user())
             : admits(denials, "failed-login", actor, null))) {
       Outcome outcome = isAccepted ? Outcome.SUCCESS : Outcome.FAILURE;
       add(record("login", outcome).by(actor).put("hydrion.method", method), QUEUE_BYTES_MAX / 2);
@@ -143,7 +145,7 @@ public final class AuditLog implements AutoCloseable {
    * the audit log.
    */
   public void command(Actor actor, String command, Outcome outcome) {
-    if (isOn && admits(activity, command, actor, actor.user())) {
+    if (isOn && admits(commands, command, actor, actor.user())) {
       add(
           record("command", outcome).by(actor).put("hydrion.command", command),
           QUEUE_BYTES_MAX / 2);
@@ -207,9 +209,9 @@ public final class AuditLog implements AutoCloseable {
 
   private synchronized void renew() {
     periodStartMillis = clock.monotonicMillis();
-    activity.renew(clock.millis(), summary -> add(summary, QUEUE_BYTES_MAX / 2));
-    denials.renew(clock.millis(), summary -> add(summary, QUEUE_BYTES_MAX / 2));
-    userDenials.renew(clock.millis(), summary -> add(summary, QUEUE_BYTES_MAX / 2));
+    for (AuditQuota quota : List.of(logins, commands, denials, userDenials)) {
+      quota.renew(clock.millis(), summary -> add(summary, QUEUE_BYTES_MAX / 2));
+    }
   }
 
   private synchronized void add(AuditRecord record, int queuedMax) {

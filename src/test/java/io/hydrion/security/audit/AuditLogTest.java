@@ -95,6 +95,18 @@ class AuditLogTest {
   }
 
   @Test
+  void manyLogins_hideNoCommand() {
+    for (int i = 0; i < 20_000; i++) {
+      audit.login(from(i % 200), "auth", true);
+    }
+    written();
+    audit.command(from(1), "flushall", AuditLog.Outcome.SUCCESS);
+    assertThat(written())
+        .map(record -> record.getString("hydrion.command"))
+        .containsExactly("flushall");
+  }
+
+  @Test
   void floodOfStrangers_hidesNoDenialOfAUser() {
     for (int i = 0; i < 5000; i++) {
       audit.denied(from(i).as(null), "no-login", "get");
