@@ -115,6 +115,7 @@ public final class AuthState {
     User user = client.auth().effectiveUser();
     if (account != user) {
       account = user;
+      updatePermissions();
     }
   }
 

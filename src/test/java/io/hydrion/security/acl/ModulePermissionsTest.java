@@ -45,6 +45,13 @@ class ModulePermissionsTest extends LimitedServer {
   }
 
   @Test
+  void commandsOfAScript_knowThatItsUserIsRestricted() throws IOException {
+    String script = "EVAL \"return redis.call('ft._createifnx', 'i', 'schema', 't', 'text')\" 0";
+    assertThat(call(user("~own"), script)).startsWith("-NOPERM");
+    assertThat(call(admin, script)).isEqualTo("+OK");
+  }
+
+  @Test
   void denials_areInTheAclLogAndTheAuditLog() throws IOException {
     pipeline(
         user("~own -scan"),
