@@ -9,7 +9,7 @@ import subprocess
 import threading
 import time
 
-from common import ROOT, commands, fail, label_of, median, need_tools, process_cpu_ns, rate_text, report, say, spread, table
+from common import ROOT, commands, fail, hydrion_command, label_of, median, need_tools, process_cpu_ns, rate_text, report, say, spread, table
 from nodes import PORT, PRIMARY_NAME, PROXY_PORT, SENTINEL_PORT, Cluster, Connection, Group, RedisGroup, slot_of
 
 KEYS_OF_SLOT = 1_000_000
@@ -432,7 +432,8 @@ def main():
     if os.getuid() != 0:
         fail("needs root, for network namespaces")
     need_tools("ip", "nft")
-    both = {name: line for name, line in commands().items() if a.only in (None, name)}
+    both = {"hydrion": hydrion_command()} if a.history or a.only == "hydrion" else commands()
+    both = {name: line for name, line in both.items() if a.only in (None, name)}
     if both.get("hydrion", [""])[0] == f"{ROOT}/hydrion":
         subprocess.run([f"{ROOT}/hydrion", "build", "cluster"], check=True) # the start-up cache, before anything is timed
     if a.history:

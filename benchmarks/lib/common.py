@@ -206,16 +206,23 @@ class Server:
         self.stop()
 
 
+def _command(variable, default):
+    command = shlex.split(os.environ.get(variable, default))
+    if not shutil.which(command[0]):
+        fail(f"cannot run {command[0]}; install it, or set {variable} to another command")
+    if os.sep in command[0]:
+        command[0] = str(pathlib.Path(command[0]).absolute())
+    return command
+
+
+def hydrion_command():
+    """The command that starts Hydrion in the foreground, as a list."""
+    return _command("HYDRION_CMD", f"{ROOT}/hydrion server")
+
+
 def commands(redis="redis-server"):
-    """The commands that start Redis and Hydrion in the foreground, as lists."""
-    redis = shlex.split(os.environ.get("REDIS_CMD", redis))
-    hydrion = shlex.split(os.environ.get("HYDRION_CMD", f"{ROOT}/hydrion server"))
-    for command in (redis, hydrion):
-        if not shutil.which(command[0]):
-            fail(f"cannot run {command[0]}")
-        if os.sep in command[0]:
-            command[0] = str(pathlib.Path(command[0]).absolute())
-    return {"redis": redis, "hydrion": hydrion}
+    """The commands that start Redis and Hydrion in the foreground, as lists. Fails if either is missing."""
+    return {"redis": _command("REDIS_CMD", redis), "hydrion": hydrion_command()}
 
 
 def encode(*args):

@@ -22,7 +22,7 @@ import tempfile
 import threading
 import time
 
-from common import Server, commands, encode, fail, read_reply, report, say, table
+from common import Server, encode, fail, hydrion_command, read_reply, report, say, table
 
 MIB = 1 << 20
 LARGEST = 8 * MIB
@@ -35,7 +35,7 @@ def in_container(mib, directory):
     meminfo = pathlib.Path(directory) / "meminfo"
     meminfo.write_text(f"MemTotal: {mib << 10} kB\n")
     return ["unshare", "--map-root-user", "--mount", "sh", "-c", 'mount --bind "$0" /proc/meminfo && exec "$@"',
-            str(meminfo), *commands("sh")["hydrion"]]
+            str(meminfo), *hydrion_command()]
 
 
 class Client:

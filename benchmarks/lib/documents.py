@@ -3,7 +3,7 @@ import argparse
 import json
 import random
 
-from common import Load, Server, commands, cores, median, need_tools, report, say, spread, table
+from common import Load, Server, cores, hydrion_command, median, need_tools, report, say, spread, table
 
 
 def compact(value):
@@ -38,7 +38,7 @@ def main():
         rows.append([case, spread(samples) if len(samples) > 1 else f"{samples[0]:.2f}"])
         say(" ".join(map(str, rows[-1])))
 
-    with Server("hydrion", commands()["hydrion"], core=server_core, args=("--bind", "127.0.0.1")) as server:
+    with Server("hydrion", hydrion_command(), core=server_core, args=("--bind", "127.0.0.1")) as server:
         def cpu_us(command, keys, requests=a.requests):
             samples = []
             for _ in range(2 * a.rounds):  # the first half warms up

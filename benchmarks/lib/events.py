@@ -8,7 +8,7 @@ import shutil
 import subprocess
 import tempfile
 
-from common import ROOT, Server, commands, fail, free_port, report, say, table
+from common import ROOT, Server, fail, free_port, hydrion_command, report, say, table
 
 # case, figure, name in the report, unit
 ROWS = [
@@ -74,7 +74,7 @@ def main():
                 ("many", "everysec", "http", "many", a.many_rate, 2 * a.seconds)):
             http = free_port()
             served = ("--bind", "127.0.0.1", "--http-port", str(http), "--events-durability", durability)
-            with Server("hydrion", commands()["hydrion"], args=served):
+            with Server("hydrion", hydrion_command(), args=served):
                 figures[case] = measure(java, case, load[0], f"{scheme}://127.0.0.1:{http}", *load[1:])
     finally:
         shutil.rmtree(folder, ignore_errors=True)

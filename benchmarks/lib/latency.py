@@ -11,7 +11,7 @@ import pathlib
 import shutil
 import subprocess
 
-from common import ROOT, Server, alternate, commands, cores, fail, load, median, need_tools, rate_text, report, say, spread, table
+from common import ROOT, Server, alternate, commands, cores, fail, load, median, rate_text, report, say, spread, table
 
 CONNECTIONS, READ_PERCENT, WARM_S = 50, 80, 3
 SERVER_WARM_S = 30 # the JIT compiler shares the server's one core
@@ -98,7 +98,6 @@ def main():
     p.add_argument("--seed", type=int, default=1)
     p.add_argument("--out", help="write the report there (default: results/latency.md)")
     a = p.parse_args()
-    need_tools("redis-server")
     server_core, load_core = cores()[:2]
     start, rows, ratios = commands(), [], []
     with Server("redis", start["redis"], server_core) as redis, Server("hydrion", start["hydrion"], server_core) as hydrion:

@@ -25,7 +25,7 @@ def main():
     p.add_argument("--settle", type=float, default=6, help="seconds to wait before the size is read (6)")
     p.add_argument("--out", help="write the report there (default: results/memory.md)")
     a = p.parse_args()
-    need_tools("redis-server", "redis-cli")
+    need_tools("redis-cli")
     counts, sizes = [0, *sorted(a.keys)], {}
     for name, command in commands().items():
         with Server(name, command) as s:

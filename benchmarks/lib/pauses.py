@@ -160,7 +160,7 @@ def main():
     p.add_argument("--keys", type=int, default=5_000_000)
     p.add_argument("--out", help="write the report there (default: results/pauses.md)")
     a = p.parse_args()
-    need_tools("redis-server", "redis-benchmark")
+    need_tools("redis-benchmark")
     server_core, load_core = cores()[:2]
     rows, servers = {}, []
     for name, command in commands().items():

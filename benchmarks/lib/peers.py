@@ -14,7 +14,7 @@ import subprocess
 import tempfile
 import time
 
-from common import VALUE_BYTES, Server, alternate, commands, encode, fail, free_port, median, process_cpu_ns, report, say, spread, table
+from common import VALUE_BYTES, Server, alternate, encode, fail, free_port, hydrion_command, median, process_cpu_ns, report, say, spread, table
 
 VALUE = b"x" * VALUE_BYTES
 CONNECTIONS, LOOKUPS = 50, 20_000
@@ -190,7 +190,7 @@ def main():
     p.add_argument("--millions", type=int, default=1, help="of keys, and of rows (1)")
     p.add_argument("--out", help="write the report there (default: results/peers.md)")
     a = p.parse_args()
-    with Server("hydrion", commands()["hydrion"]) as hydrion:
+    with Server("hydrion", hydrion_command()) as hydrion:
         memcached, cache_table = cache(hydrion, a.millions * 1_000_000, a.rounds)
         *databases, tables_table = tables(hydrion, a.millions * 1_000_000, a.rounds)
         body = "\n\n".join([

@@ -58,7 +58,7 @@ def main():
     }
     ours = common.free_port()
     arguments = ["--postgres-port", str(ours), "--http-port", "0", "--warm-up", "no"]
-    with common.Server("hydrion", common.commands()["hydrion"], args=arguments) as server, postgres(programs) as theirs:
+    with common.Server("hydrion", common.hydrion_command(), args=arguments) as server, postgres(programs) as theirs:
         ports, data = [ours, theirs], csv(options.rows)
         for port in ports:
             client(programs, port, "psql", "-X", "-c", f"CREATE TABLE sales ({COLUMNS})", "-c", "COPY sales FROM STDIN CSV", text=data)

@@ -10,7 +10,7 @@ import tempfile
 import threading
 import time
 
-from common import Server, alternate, commands, fail, need_tools, pipe, report, say, spread, table
+from common import Server, alternate, commands, fail, hydrion_command, need_tools, pipe, report, say, spread, table
 from nodes import Connection
 
 PATIENCE_S = 600
@@ -154,7 +154,7 @@ def await_loaded(port):
 
 def crash(a):
     need_tools("redis-cli")
-    command, begun_s, keys, rows = commands("redis-cli")["hydrion"], time.monotonic(), a.megabytes * 1000, []
+    command, begun_s, keys, rows = hydrion_command(), time.monotonic(), a.megabytes * 1000, []
     ports, nodes, is_over = free_node_ports(6), {}, threading.Event()
     proxy_ports = dict(zip(ports[:3], ports[3:]))
     with contextlib.ExitStack() as stack:

@@ -232,7 +232,7 @@ def main():
     if a.full_sync or a.crash:
         (rejoin.full_sync if a.full_sync else rejoin.crash)(a)
         return
-    need_tools("redis-server", "redis-benchmark", "redis-cli")
+    need_tools("redis-benchmark", "redis-cli")
     start, begun_s, servers = commands(), time.monotonic(), []
     costs, shares, waited, lagged, gone, copies, saves, synced = {}, {}, {}, {}, {}, {}, {}, []
     for name in start:

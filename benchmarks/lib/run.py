@@ -36,7 +36,7 @@ def main():
         cases = [c for c in cases if c.keys <= 1_000_000]
     rounds, launches = a.rounds or (2 if a.quick else 6), a.launches or (1 if a.quick else 2)
     seconds = a.seconds or (0.7 if a.quick else 2.0)
-    need_tools("redis-server", "redis-benchmark")
+    need_tools("redis-benchmark")
     start, begun_s, samples, done = commands(), time.monotonic(), {}, 0
     say(f"{len(cases)} cases, {rounds} rounds of {seconds:g} s each, over {launches} launches")
     for launch in range(launches):

@@ -13,7 +13,7 @@ import tempfile
 import threading
 import time
 
-from common import Server, alternate, commands, cores, encode, fail, median, read_reply, report, say, spread, table
+from common import Server, alternate, commands, cores, encode, fail, hydrion_command, median, read_reply, report, say, spread, table
 
 PIXELS = 784
 NEAREST = 10
@@ -157,7 +157,7 @@ def reports(a, servers):
 
 
 def unpinned(directory=None, *args):
-    return Server("hydrion", commands()["hydrion"], directory=directory, args=("--bind", "127.0.0.1", *args))
+    return Server("hydrion", hydrion_command(), directory=directory, args=("--bind", "127.0.0.1", *args))
 
 
 def build(a, _):
@@ -191,7 +191,7 @@ def restart(a, _):
             settle(server)
             build_s = time.monotonic() - began
             server.call("SAVE")
-        with Server("hydrion", commands()["hydrion"], directory=directory, args=("--bind", "127.0.0.1"), is_cold=True) as server:
+        with Server("hydrion", hydrion_command(), directory=directory, args=("--bind", "127.0.0.1"), is_cold=True) as server:
             settle(server)
             restart_s = time.monotonic() - server.started_s
             if figure(server, "num_docs") != len(vectors):

@@ -15,7 +15,7 @@ import tempfile
 import time
 import zlib
 
-from common import RESULTS, Server, commands, encode, fail, median, read_reply, report, say, table
+from common import RESULTS, Server, encode, fail, hydrion_command, median, read_reply, report, say, table
 from probe import Probe
 
 MIB = 1 << 20
@@ -288,7 +288,7 @@ def main():
     p.add_argument("--out", help="write the report there, and the plot beside it (default: results/soak.md after an hour)")
     a = p.parse_args()
     say(f"seed {a.seed}")
-    command, debug = commands()["hydrion"], ["--enable-debug-command", "yes", "--http-port", "0"]
+    command, debug = hydrion_command(), ["--enable-debug-command", "yes", "--http-port", "0"]
     cache, log = ["--maxmemory", f"{a.maxmemory}mb", "--maxmemory-policy", "allkeys-lru"], ["--appendonly", "yes"]
     limits = ["maxmemory", f"{a.maxmemory // 4}mb", "maxdisk", f"{a.maxmemory}mb"]
     cache += ["--tier-memory", "8mb", "--store", "warm", "number", "2", "engine", "hybrid", "compression", "lz4", *limits,

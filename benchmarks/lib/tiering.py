@@ -14,7 +14,7 @@ import shutil
 import subprocess
 import time
 
-from common import Server, alternate, commands, cores, encode, fail, load, median, pipe, rate_text, report, say, spread, table
+from common import Server, alternate, cores, encode, fail, hydrion_command, load, median, pipe, rate_text, report, say, spread, table
 
 MIB = 1 << 20
 VALUE_BYTES = 1000
@@ -45,7 +45,7 @@ class Traffic:
 
 def hydrion(engine, limit, group=None):
     store = ["default", "maxmemory", f"{limit}mb", "engine", engine]
-    server = Server(engine, in_cgroup(group, commands()["hydrion"]), cores()[0], ["--http-port", "0", "--store", *store])
+    server = Server(engine, in_cgroup(group, hydrion_command()), cores()[0], ["--http-port", "0", "--store", *store])
     server.label += f" {engine}"
     return server
 
@@ -139,7 +139,7 @@ def compression():
     documents = {"JSON": [json.dumps([item() for _ in range(18)]) for _ in range(100)],
                  "HTML": ["".join(row(item()) for _ in range(20)) for _ in range(100)]}
     rows, count = [], 20_000
-    with Server("compression", commands()["hydrion"], cores()[0], ["--http-port", "0"]) as server:
+    with Server("compression", hydrion_command(), cores()[0], ["--http-port", "0"]) as server:
         def cpu_us(command):
             before = server.cpu_ns()
             pipe(server, (encode(*command(i)) for i in range(count)))
@@ -160,7 +160,7 @@ def disk_space(limit, out):
     keys, parts = 10 * limit * MIB // VALUE_BYTES, {"tier": "tier/**/*", "log": "appendonlydir/*", "snapshots": "*.rdb"}
     args = ["--http-port", "0", "--appendonly", "yes", "--store", "default", "maxmemory", f"{limit}mb", "engine", "disk"]
     dice, samples = random.Random(1), []
-    with Server("disk", commands()["hydrion"], None, args, is_redis=False) as server:
+    with Server("disk", hydrion_command(), None, args, is_redis=False) as server:
         def size(pattern):
             with contextlib.suppress(FileNotFoundError):
                 return sum(file.stat().st_size for file in pathlib.Path(server.dir).glob(pattern)) / keys / VALUE_BYTES

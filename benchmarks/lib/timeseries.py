@@ -5,7 +5,7 @@ import datetime
 import pathlib
 import random
 
-from common import Load, Server, commands, cores, encode, median, need_tools, pipe, report, say, spread, table
+from common import Load, Server, cores, encode, hydrion_command, median, need_tools, pipe, report, say, spread, table
 
 START_MS = 1_700_000_000_000
 KEYS = 10_000
@@ -57,7 +57,7 @@ def main():
         rows.append([case, spread(samples) if len(samples) > 1 else f"{samples[0]:.2f}", redis])
         say(" ".join(map(str, rows[-1])))
 
-    with Server("hydrion", commands()["hydrion"], core=server_core, args=("--bind", "127.0.0.1")) as server:
+    with Server("hydrion", hydrion_command(), core=server_core, args=("--bind", "127.0.0.1")) as server:
         def cpu_us(*command):
             samples = []
             for _ in range(2 * a.rounds):  # the first half warms up

@@ -43,7 +43,7 @@ def main():
     options = parser.parse_args()
     common.need_tools("redis-cli", "unshare")
     arguments = ["--http-port", "0", "--warm-up", "no"]
-    with common.Server("hydrion", common.commands()["hydrion"], args=arguments) as large:
+    with common.Server("hydrion", common.hydrion_command(), args=arguments) as large:
         million = measure(large, 1_000_000, options.rounds)
     arguments += ["--maxmemory", "100%", "--maxmemory-policy", "allkeys-adaptive"]
     with tempfile.TemporaryDirectory() as folder, common.Server("hydrion", in_container(512, folder), args=arguments) as small:

@@ -6,7 +6,7 @@ import pathlib
 import subprocess
 import tempfile
 
-from common import ROOT, Server, alternate, commands, encode, fail, median, pipe, report, spread, table
+from common import ROOT, Server, alternate, commands, encode, fail, hydrion_command, median, pipe, report, spread, table
 
 EVENTS = 200_000
 STREAMS = 1000
@@ -59,7 +59,7 @@ def main():
         for durability, cases in CASES.items():
             redis.call("CONFIG", "SET", "appendfsync", durability)
             options = ("--http-port", "0", "--warm-up", "no", "--events-durability", durability)
-            with Server("hydrion", commands()["hydrion"], args=options, directory=directory) as hydrion:
+            with Server("hydrion", hydrion_command(), args=options, directory=directory) as hydrion:
                 if not rows:
                     fill(redis, hydrion)
                 rows += [[durability, count, *compare(load, [redis, hydrion], count, events, a)] for count, events in cases]
