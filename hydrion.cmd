@@ -2,7 +2,7 @@
 rem Hydrion's launcher for Windows; see docs/start/systems.md.
 rem
 rem   hydrion server [config-file] [--dev] [--directive value ...]
-rem   hydrion --help     all other commands
+rem   hydrion help       all other commands
 rem   hydrion build      builds the jars of a checkout again; the first start builds them by itself
 rem
 rem HYDRION_JAVA_HOME, HYDRION_JAVA_OPTS and HYDRION_CLASSPATH mean the same as in the script "hydrion",
@@ -31,6 +31,7 @@ if errorlevel 1 goto no_build
 if "%command%"=="build" exit /b 0
 
 set "flags=-XX:+UseSerialGC -XX:TieredStopAtLevel=1"
+if exist "%root%pom.xml" set "flags=%flags% -Dhydrion.checkout=true"
 for %%c in (stress backup restore import table) do if "%command%"=="%%c" set "flags="
 if not "%command%"=="server" if not "%command%"=="serve" goto start
 set "flags=-XX:+UseG1GC -Xms48m -Xmn16m -XX:G1HeapRegionSize=1m -XX:MaxRAMPercentage=80 -XX:+ExplicitGCInvokesConcurrent"

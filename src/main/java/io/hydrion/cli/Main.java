@@ -41,10 +41,20 @@ public final class Main {
       description = "shows the version")
   private boolean isVersion;
 
+  /** The help text of a command that the launcher script runs itself. */
+  @Command(
+      name = "build",
+      description = {
+        "Builds the jars of this checkout, and starts no server.",
+        "Except on Windows, it also prepares the start-up cache. 'build cluster' adds the cache for"
+            + " the nodes of a cluster, and 'build gpu' builds the library that a GPU needs."
+      })
+  private static final class Build {}
+
   private Main() {}
 
   public static void main(String[] args) {
-    List<String> words = args.length == 0 ? List.of("--help") : List.of(args);
+    List<String> words = withHelpAsOption(List.of(args));
     String problem = ProcessArguments.check(words, System.getenv(), ProcessArguments.charset());
     if (problem != null) {
       System.err.println(problem);
@@ -77,6 +87,17 @@ public final class Main {
     }
   }
 
+  /**
+   * Turns {@code help} or no arguments into {@code --help}, and {@code help TOOL} into its help.
+   */
+  private static List<String> withHelpAsOption(List<String> words) {
+    if (!words.isEmpty() && !words.getFirst().equals("help")) {
+      return words;
+    }
+    boolean namesTool = words.size() > 1 && !words.get(1).startsWith("-");
+    return namesTool ? List.of(words.get(1), "--help") : List.of("--help");
+  }
+
   /** Returns the picocli command line with all tools, for generating their help text. */
   public static CommandLine commandLine() {
     return commandLine(new Serve(System.out, System.err, System.in, List.of(), Map.of()));
@@ -105,6 +126,9 @@ public final class Main {
     CommandLine line = commandLine(out, tools);
     CommandLine server = requireNonNull(line.getSubcommands().get("server"));
     server.getHelpSectionMap().put(SECTION_KEY_COMMAND_LIST, help -> DirectiveManual.help());
+    if (Boolean.getBoolean("hydrion.checkout")) {
+      line.addSubcommand(new Build());
+    }
     return line;
   }
 

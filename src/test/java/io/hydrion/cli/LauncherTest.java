@@ -127,6 +127,20 @@ class LauncherTest {
   }
 
   @Test
+  void help_listsBuildOnlyInACheckout() throws Exception {
+    archive("exec '" + System.getProperty("java.home") + "/bin/java' \"$@\"");
+    Files.writeString(home.resolve("runtime/release"), "JAVA_VERSION=\"25\"\n");
+    Files.writeString(home.resolve("classpath"), System.getProperty("java.class.path"));
+    String launcher =
+        "HYDRION_JAVA_HOME=~/runtime HYDRION_CLASSPATH=\"$(cat ~/classpath)\" ~/hydrion ";
+
+    assertThat(shell(launcher + "--help", 0)).contains("  backup ").doesNotContain("  build ");
+    shell("cd && mkdir -p src/main target/lib && touch pom.xml && touch target/hydrion.jar", 0);
+    assertThat(shell(launcher + "--help", 0)).contains("  backup ", "  build ");
+    assertThat(shell(launcher + "build --help", 0)).startsWith("Usage: hydrion build");
+  }
+
+  @Test
   void toolsOutput_hasNoWarningOfTheJvm_andNeedsNoInstalledLocale() throws Exception {
     archive("exec '" + System.getProperty("java.home") + "/bin/java' \"$@\"");
     Files.writeString(home.resolve("classpath"), System.getProperty("java.class.path"));

@@ -461,6 +461,13 @@ class MainTest {
   }
 
   @Test
+  void startUpLog_givesTheAddressOfTheConsole() throws Exception {
+    int httpPort = TestPorts.free();
+    launchServer(TestPorts.free(), "--http-port", "" + httpPort);
+    awaitOutput("the console is at http://localhost:" + httpPort + "/");
+  }
+
+  @Test
   void serve_takesItsPortForHttp() throws Exception {
     int httpPort = TestPorts.free();
     Files.writeString(directory.resolve("resp.conf"), "port " + TestPorts.free());
@@ -541,6 +548,16 @@ class MainTest {
     assertThat(exitStatus()).isZero();
     assertThat(output()).startsWith("Hydrion server v=");
     launch("server", "--help");
+    assertThat(exitStatus()).isZero();
+    assertThat(output()).startsWith("Usage: hydrion server");
+  }
+
+  @Test
+  void helpAsACommand_showsAllToolsOrOne() throws Exception {
+    launch("help");
+    assertThat(exitStatus()).isZero();
+    assertThat(output()).startsWith("Usage: hydrion [").contains("check-config");
+    launch("help", "server");
     assertThat(exitStatus()).isZero();
     assertThat(output()).startsWith("Usage: hydrion server");
   }

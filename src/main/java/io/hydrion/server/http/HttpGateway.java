@@ -15,6 +15,7 @@ import io.netty.channel.Channel;
 import io.netty.channel.epoll.Epoll;
 import io.netty.channel.group.ChannelGroup;
 import io.netty.channel.group.DefaultChannelGroup;
+import io.netty.util.NetUtil;
 import io.netty.util.concurrent.ImmediateEventExecutor;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
@@ -22,6 +23,7 @@ import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
 import io.vertx.core.file.FileSystemOptions;
 import java.io.IOException;
+import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
@@ -90,10 +92,25 @@ public final class HttpGateway implements AutoCloseable {
       throw new IOException(
           "Failed listening on port " + port + " (HTTP): " + OsErrors.reason(cause), e);
     }
-    LOG.info("HTTP port: {}{}", gateway.port(), backend.tls().encryptsHttp() ? " (TLS)" : "");
+    String console = consoleUrl(gateway.bound, gateway.port(), backend.tls().encryptsHttp());
+    LOG.info("HTTP port: {}; the console is at {}", gateway.port(), console);
     ApplyHook hook = settings -> gateway.relisten();
     List.of(HTTP_BIND, BIND, PORT).forEach(each -> backend.settings().onChange(each, hook));
     return gateway;
+  }
+
+  /**
+   * Returns the console's URL for a browser on this machine. It prefers a required address, because
+   * an optional one may not be bound.
+   */
+  static String consoleUrl(List<String> addresses, int port, boolean isTls) {
+    String host =
+        ListenAddress.ofAll(addresses).stream()
+            .min(Comparator.comparing(ListenAddress::isOptional))
+            .map(ListenAddress::host)
+            .filter(name -> !List.of("0.0.0.0", "::", "127.0.0.1").contains(name))
+            .orElse("localhost");
+    return (isTls ? "https://" : "http://") + NetUtil.toSocketAddressString(host, port) + "/";
   }
 
   private synchronized Future<String> listen(int wanted) {

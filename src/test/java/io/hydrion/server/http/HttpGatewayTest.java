@@ -14,6 +14,8 @@ import java.net.Socket;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests on which addresses and port the HTTP server listens. */
 @Timeout(60)
@@ -88,5 +90,16 @@ class HttpGatewayTest {
       await().until(() -> accepts("127.0.0.2", port) && !accepts("127.0.0.1", port));
       assertThat(http.server.httpPort()).isEqualTo(port);
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "127.0.0.1 -::1,     false, http://localhost:9080/",
+    "* -::*,             true,  https://localhost:9080/",
+    "-10.0.0.1 10.0.0.2, false, http://10.0.0.2:9080/",
+    "::1,                false, http://[::1]:9080/"
+  })
+  void consoleUrl_namesABoundAddress(String addresses, boolean isTls, String url) {
+    assertThat(HttpGateway.consoleUrl(List.of(addresses.split(" ")), 9080, isTls)).isEqualTo(url);
   }
 }
