@@ -1,6 +1,7 @@
 package io.hydrion.cluster;
 
 import static io.hydrion.cluster.TwoNodes.AWAIT_TIMEOUT;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -17,6 +18,7 @@ import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.LogLines;
 import io.hydrion.testing.Nightly;
+import io.hydrion.testing.Program;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -62,6 +64,29 @@ class ClusterDeploymentTest {
     checkCopy(
         new TestDeployment(directory, "production", "cluster-replicas", "0"),
         new TestDeployment(directory, "staging", "cluster-replicas", "0"));
+  }
+
+  @Test
+  void threeNodesWithoutReplicas_serveRedisBenchmarkAsThreeShards() throws Exception {
+    try (TestDeployment cluster = new TestDeployment(directory, "bench", "cluster-replicas", "0")) {
+      cluster.grow(3);
+      await()
+          .atMost(AWAIT_TIMEOUT)
+          .until(() -> cluster.run(0, "CLUSTER INFO").contains("cluster_size:3"));
+      String arguments =
+          "--cluster -a first -t set,get -n 300 -c 3 -q -p " + cluster.node(0).port();
+      Process benchmark =
+          Program.REDIS_BENCHMARK.command(arguments.split(" ")).redirectErrorStream(true).start();
+      String output = new String(benchmark.getInputStream().readAllBytes(), UTF_8);
+
+      assertThat(benchmark.waitFor()).as(output).isZero();
+      assertThat(output)
+          .contains("Cluster has 3 master nodes")
+          .containsPattern("GET: [\\d.]+ requests per second");
+      for (int number = 0; number < 3; number++) {
+        assertThat(cluster.run(number, "INFO keyspace")).contains("db0:keys=");
+      }
+    }
   }
 
   private void checkCopy(TestDeployment original, TestDeployment copy) throws IOException {

@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
 public enum Program {
   REDIS_SERVER("redis-server", null),
   REDIS_CLI("redis-cli", null),
+  REDIS_BENCHMARK("redis-benchmark", null),
   REDIS_CHECK_AOF("redis-check-aof", null),
   VALKEY_SERVER("valkey-server", null),
   /**
