@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 class ReferenceTest {
   private static final String REGENERATE =
-      "mvn test -Dtest=ReferenceTest -Dhydrion.reference.write";
+      "mvn -Pquick test -Dtest=ReferenceTest -Dhydrion.reference.write";
   private static final boolean WRITES = System.getProperty("hydrion.reference.write") != null;
 
   private static final Path FOLDER = Path.of("docs/reference");

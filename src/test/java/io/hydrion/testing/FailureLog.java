@@ -64,7 +64,7 @@ public final class FailureLog implements TestExecutionListener {
       result.getThrowable().ifPresent(failure -> failure.printStackTrace(CAPTURE));
       // Print the report in one call, so that it cannot interleave with another test JVM's output.
       console.print(
-          "%nFAILED: mvn test -Dtest='%s' -D%s=%d -D%s=%d%n%s"
+          "%nFAILED: mvn -Pquick test -Dtest='%s' -D%s=%d -D%s=%d%n%s"
               .formatted(
                   name(test),
                   TestSeed.PROPERTY,
