@@ -62,7 +62,7 @@ public final class CommandExecutor {
    *   finish    a command whose client has waited for background work.
    *   offload   a command that may take long, on a thread of its own.
    *   replay    a command of an append log: steps 1, 3 and 5 only.
-   *   begin     changes without a command: expiry, eviction, calls of the embedding application.
+   *   begin     changes without a command: expiry, eviction, tiering, removal of a slot.
    */
   private static final Logger LOG = LoggerFactory.getLogger(CommandExecutor.class);
 
