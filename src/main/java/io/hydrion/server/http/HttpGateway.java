@@ -105,7 +105,7 @@ public final class HttpGateway implements AutoCloseable {
    */
   static String consoleUrl(List<String> addresses, int port, boolean isTls) {
     String host =
-        ListenAddress.ofAll(addresses).stream()
+        ListenAddress.ofAll(addresses, true).stream()
             .min(Comparator.comparing(ListenAddress::isOptional))
             .map(ListenAddress::host)
             .filter(name -> !List.of("0.0.0.0", "::", "127.0.0.1").contains(name))
