@@ -1,7 +1,10 @@
 package io.hydrion.module.vectorset;
 
 import io.hydrion.module.vectorset.NodePage.Content;
+import it.unimi.dsi.fastutil.longs.Long2ObjectOpenHashMap;
 import java.lang.invoke.VarHandle;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
@@ -16,12 +19,14 @@ final class NodeView implements NodeReader, AutoCloseable {
    * live page first and then checks for a before-image: if there is none, the data it read was
    * unmodified.
    */
-  private record Image(Content content, int[] links, int[][] upperLayers) {}
+  private record Image(
+      Content content, int[] links, int[][] upperLayers, @Nullable Image previousOfLabel) {}
 
   /**
-   * The approximate heap size of a node's before-image, including its map entry but not its links.
+   * The approximate heap size of a node's before-image, including its map entries but not its
+   * links.
    */
-  private static final int IMAGE_BYTES = 120;
+  private static final int IMAGE_BYTES = 150;
 
   private final NodeTable table;
   private final NodePage[] pages;
@@ -29,6 +34,9 @@ final class NodeView implements NodeReader, AutoCloseable {
   private final int linked;
   private final int entry;
   private final Map<Integer, Image> images = new ConcurrentHashMap<>();
+
+  /** The latest before-image of each label. Guarded by {@link #table}. */
+  private final Long2ObjectOpenHashMap<Image> imagesByLabel = new Long2ObjectOpenHashMap<>(0);
 
   /**
    * The heap size of the saved before-images, written only by the node table. While it is 0,
@@ -48,7 +56,14 @@ final class NodeView implements NodeReader, AutoCloseable {
   void preserve(int slot) {
     if (slot < size && !images.containsKey(slot)) {
       NodePage page = page(slot);
-      Image image = new Image(page.content(slot), page.links(slot), page.upperLayers(slot));
+      long label = page.label(slot);
+      Image image =
+          new Image(
+              page.content(slot),
+              page.links(slot),
+              page.upperLayers(slot),
+              imagesByLabel.get(label));
+      imagesByLabel.put(label, image);
       images.put(slot, image);
       imageBytes += IMAGE_BYTES + NodePage.arrayBytes(4L * image.links.length);
       VarHandle.storeStoreFence();
@@ -83,6 +98,29 @@ final class NodeView implements NodeReader, AutoCloseable {
    */
   int entry() {
     return entry;
+  }
+
+  /**
+   * Returns the vectors of a label, except removed ones. The table finds the nodes that have not
+   * changed, and all others have a before-image.
+   */
+  List<byte[]> vectorsOf(long label) {
+    List<byte[]> vectors = new ArrayList<>(1);
+    synchronized (table) {
+      table.find(
+          label,
+          slot ->
+              slot < size
+                  && image(slot) == null
+                  && !table.isRemoved(slot)
+                  && !vectors.add(table.vector(slot)));
+      for (Image old = imagesByLabel.get(label); old != null; old = old.previousOfLabel) {
+        if (!old.content.isRemoved()) {
+          vectors.add(old.content.vector());
+        }
+      }
+    }
+    return vectors;
   }
 
   Content content(int slot) {

@@ -26,15 +26,17 @@ import org.jspecify.annotations.Nullable;
  * VectorIndex index = VectorIndex.hnsw(space, 16, 200);
  * index.add(document, identity, space.fromBlob(blob));
  * while (index.step()) {} // on a background thread
- * List<Match> best = index.nearest(space.fromBlob(query), 10, 10, null, () -> {});
+ * try (VectorIndex.View view = index.view()) {
+ *   List<Match> best = view.nearest(space.fromBlob(query), 10, 10, null, () -> {});
+ * }
  * }</pre>
  *
  * <p><b>Writes</b> take effect at once, and never wait for queries. They leave the work on the
  * graph to {@link #step}; until then, queries scan the new vectors and skip the removed ones.
  *
- * <p><b>Queries</b> hold no lock. They see every write that ended before they began. Of later
- * writes they see nothing, except that a filtered one may. A query needs up to 50 bytes for each
- * vector that it visits or returns.
+ * <p><b>Queries</b> run on a {@link View}, which has every write that ended before it was opened,
+ * and nothing of later ones. A query needs up to 50 bytes for each vector that it visits or
+ * returns.
  *
  * <p><b>A restart</b> adds all vectors again, calls {@link #adoptGraph} with what {@link
  * #saveGraph} has written, and only then begins to call {@link #step}.
@@ -165,6 +167,12 @@ public final class VectorIndex {
     }
   }
 
+  private List<byte[]> vectorsOf(long label) {
+    List<byte[]> vectors = new ArrayList<>(1);
+    nodes.find(label, slot -> !nodes.isRemoved(slot) && !vectors.add(nodes.vector(slot)));
+    return vectors;
+  }
+
   private int[] slotsOf(long label) {
     IntArrayList slots = new IntArrayList(1);
     nodes.find(label, slot -> !nodes.isRemoved(slot) && !slots.add(slot));
@@ -261,40 +269,45 @@ public final class VectorIndex {
 
   // ---- Queries
 
-  /**
-   * Returns the distance from the query to the nearest vector with this label, or NaN if there is
-   * no such vector.
-   */
-  public float distance(long label, byte[] query) {
-    float least = Float.NaN;
-    for (byte[] vector : vectorsOf(label)) {
-      float distance = space.distance(query, vector);
-      least = least < distance ? least : distance;
-    }
-    return least;
+  /** Returns a point-in-time view for queries, in constant time. The caller must close it. */
+  public View view() {
+    return new View();
   }
 
-  private List<byte[]> vectorsOf(long label) {
-    List<byte[]> vectors = new ArrayList<>(1);
-    nodes.find(label, slot -> !nodes.isRemoved(slot) && !vectors.add(nodes.vector(slot)));
-    return vectors;
-  }
+  /** The vectors as they were at one moment. */
+  public final class View implements AutoCloseable {
+    private final NodeView view = nodes.view();
 
-  /**
-   * Returns the labels of the {@code k} vectors nearest to a query, ordered by distance and then by
-   * label. There are fewer only if no more pass the filter.
-   *
-   * @param ef the number of candidates that the graph search keeps, if greater than {@code k}; more
-   *     give better recall. An exact scan is used instead where it is cheaper.
-   * @param filter the allowed labels, or null for all
-   * @param check called at least every 256 vectors; may throw to abort the query
-   */
-  public List<Match> nearest(
-      byte[] query, int k, int ef, @Nullable LabelFilter filter, Runnable check) {
-    if (k <= 0) {
-      return List.of();
+    private View() {}
+
+    /**
+     * Returns the distance from the query to the nearest vector with this label, or NaN if there is
+     * no such vector.
+     */
+    public float distance(long label, byte[] query) {
+      float least = Float.NaN;
+      for (byte[] vector : view.vectorsOf(label)) {
+        float distance = space.distance(query, vector);
+        least = least < distance ? least : distance;
+      }
+      return least;
     }
-    try (Search search = new Search(query, filter, check)) {
+
+    /**
+     * Returns the labels of the {@code k} vectors nearest to a query, ordered by distance and then
+     * by label. There are fewer only if no more pass the filter.
+     *
+     * @param ef the number of candidates that the graph search keeps, if greater than {@code k};
+     *     more give better recall. An exact scan is used instead where it is cheaper.
+     * @param filter the allowed labels, or null for all
+     * @param check called at least every 256 vectors; may throw to abort the query
+     */
+    public List<Match> nearest(
+        byte[] query, int k, int ef, @Nullable LabelFilter filter, Runnable check) {
+      if (k <= 0) {
+        return List.of();
+      }
+      Search search = new Search(query, filter, check);
       // The search is repeated only if several result vectors share a label.
       for (long wanted = k; ; wanted *= 4) {
         int count = (int) Math.min(wanted, Integer.MAX_VALUE);
@@ -312,19 +325,18 @@ public final class VectorIndex {
         }
       }
     }
-  }
 
-  /**
-   * Returns the labels of the vectors within a radius of the query, ordered by distance and then by
-   * label.
-   *
-   * @param epsilon how far the graph search looks beyond the radius, as a fraction of it, such as
-   *     0.01
-   */
-  public List<Match> within(
-      byte[] query, float radius, double epsilon, @Nullable LabelFilter filter, Runnable check) {
-    double reach = radius + Math.abs(radius) * epsilon;
-    try (Search search = new Search(query, filter, check)) {
+    /**
+     * Returns the labels of the vectors within a radius of the query, ordered by distance and then
+     * by label.
+     *
+     * @param epsilon how far the graph search looks beyond the radius, as a fraction of it, such as
+     *     0.01
+     */
+    public List<Match> within(
+        byte[] query, float radius, double epsilon, @Nullable LabelFilter filter, Runnable check) {
+      double reach = radius + Math.abs(radius) * epsilon;
+      Search search = new Search(query, filter, check);
       // The loop terminates, because a large enough ef falls back to a scan.
       for (int ef = RANGE_EF; ; ef *= 4) {
         Candidates found = new Candidates(ef);
@@ -343,96 +355,95 @@ public final class VectorIndex {
         }
       }
     }
-  }
-
-  /** The state of one vector query, with its own point-in-time view of the graph. */
-  private final class Search implements AutoCloseable {
-    private static final Comparator<Match> ORDER =
-        Comparator.comparingDouble(Match::distance).thenComparingLong(Match::label);
-
-    private final byte[] query;
-    private final long filterCount;
-    private final NodeView view;
-    private final GraphWalk walk;
-    private final IntPredicate accepts;
-
-    Search(byte[] query, @Nullable LabelFilter filter, Runnable check) {
-      this.query = query;
-      filterCount = filter == null ? Long.MAX_VALUE : filter.count();
-      view = nodes.view();
-      walk = new GraphWalk(view, space, query, check);
-      accepts =
-          slot -> {
-            Content node = view.content(slot);
-            return !node.isRemoved() && (filter == null || filter.contains(node.label()));
-          };
-    }
-
-    /**
-     * Searches the graph, and scans the vectors that are not linked yet. Returns false if a full
-     * scan is cheaper.
-     */
-    boolean walk(int wanted, Candidates found) {
-      int linked = view.linked();
-      IntPredicate inGraph = slot -> slot < linked && accepts.test(slot);
-      if (!walk.search(view.entry(), inGraph, Math.min(filterCount, view.size()), wanted, found)) {
-        return false;
-      }
-      walk.scan(linked, view.size(), accepts, found);
-      return true;
-    }
-
-    Candidates scan(Candidates found) {
-      walk.scan(0, view.size(), accepts, found);
-      return found;
-    }
-
-    /**
-     * Computes distances only for the labels in the filter, so that other vectors are never
-     * visited.
-     */
-    List<Match> scanLabels(LabelFilter filter, Candidates found) {
-      LongArrayList labels = new LongArrayList();
-      filter.forEach(
-          label -> {
-            walk.spend(1);
-            float distance = distance(label, query);
-            if (found.admits(distance)) {
-              found.add(distance, labels.size());
-              labels.add(label);
-            }
-          });
-      return Arrays.stream(found.sorted())
-          .mapToObj(
-              each -> new Match(labels.getLong(Candidates.slot(each)), Candidates.distance(each)))
-          .sorted(ORDER)
-          .toList();
-    }
-
-    /**
-     * Converts sorted candidates to at most {@code countMax} search results within the radius, one
-     * per label.
-     */
-    List<Match> matches(long[] sorted, int countMax, float radius) {
-      List<Match> matches = new ArrayList<>();
-      LongOpenHashSet seen = hasSharedLabels ? new LongOpenHashSet() : null;
-      for (int i = 0; i < sorted.length && matches.size() < countMax; i++) {
-        walk.spend(1);
-        long label = view.content(Candidates.slot(sorted[i])).label();
-        float distance = Candidates.distance(sorted[i]);
-        if (distance <= radius && (seen == null || seen.add(label))) {
-          // The graph search may have missed a nearer vector with the same label.
-          float least = seen == null ? distance : distance(label, query);
-          matches.add(new Match(label, least < distance ? least : distance));
-        }
-      }
-      matches.sort(ORDER);
-      return matches;
-    }
 
     @Override
     public void close() {
       view.close();
+    }
+
+    /** The state of one vector query. */
+    private final class Search {
+      private static final Comparator<Match> ORDER =
+          Comparator.comparingDouble(Match::distance).thenComparingLong(Match::label);
+
+      private final byte[] query;
+      private final long filterCount;
+      private final GraphWalk walk;
+      private final IntPredicate accepts;
+
+      Search(byte[] query, @Nullable LabelFilter filter, Runnable check) {
+        this.query = query;
+        filterCount = filter == null ? Long.MAX_VALUE : filter.count();
+        walk = new GraphWalk(view, space, query, check);
+        accepts =
+            slot -> {
+              Content node = view.content(slot);
+              return !node.isRemoved() && (filter == null || filter.contains(node.label()));
+            };
+      }
+
+      /**
+       * Searches the graph, and scans the vectors that are not linked yet. Returns false if a full
+       * scan is cheaper.
+       */
+      boolean walk(int wanted, Candidates found) {
+        int linked = view.linked();
+        IntPredicate inGraph = slot -> slot < linked && accepts.test(slot);
+        if (!walk.search(
+            view.entry(), inGraph, Math.min(filterCount, view.size()), wanted, found)) {
+          return false;
+        }
+        walk.scan(linked, view.size(), accepts, found);
+        return true;
+      }
+
+      Candidates scan(Candidates found) {
+        walk.scan(0, view.size(), accepts, found);
+        return found;
+      }
+
+      /**
+       * Computes distances only for the labels in the filter, so that other vectors are never
+       * visited.
+       */
+      List<Match> scanLabels(LabelFilter filter, Candidates found) {
+        LongArrayList labels = new LongArrayList();
+        filter.forEach(
+            label -> {
+              walk.spend(1);
+              float distance = distance(label, query);
+              if (found.admits(distance)) {
+                found.add(distance, labels.size());
+                labels.add(label);
+              }
+            });
+        return Arrays.stream(found.sorted())
+            .mapToObj(
+                each -> new Match(labels.getLong(Candidates.slot(each)), Candidates.distance(each)))
+            .sorted(ORDER)
+            .toList();
+      }
+
+      /**
+       * Converts sorted candidates to at most {@code countMax} search results within the radius,
+       * one per label.
+       */
+      List<Match> matches(long[] sorted, int countMax, float radius) {
+        List<Match> matches = new ArrayList<>();
+        LongOpenHashSet seen = hasSharedLabels ? new LongOpenHashSet() : null;
+        for (int i = 0; i < sorted.length && matches.size() < countMax; i++) {
+          walk.spend(1);
+          long label = view.content(Candidates.slot(sorted[i])).label();
+          float distance = Candidates.distance(sorted[i]);
+          if (distance <= radius && (seen == null || seen.add(label))) {
+            // The graph search may have missed a nearer vector with the same label.
+            float least = seen == null ? distance : distance(label, query);
+            matches.add(new Match(label, least < distance ? least : distance));
+          }
+        }
+        matches.sort(ORDER);
+        return matches;
+      }
     }
   }
 }

@@ -117,7 +117,7 @@ class VectorIndexTest {
     for (int i = 0; i < queries; i++) {
       byte[] query = vector();
       List<Match> truth = truth(query, 10, filter);
-      List<Match> found = index.nearest(query, 10, 20, filter, NO_CHECK);
+      List<Match> found = nearest(query, 10, 20, filter, NO_CHECK);
       assertThat(found).hasSameSizeAs(truth);
       float bound = truth.getLast().distance();
       sum +=
@@ -142,9 +142,9 @@ class VectorIndexTest {
           byte[] query = vector();
           Labels filter = random.nextBoolean() ? null : filter(each -> each % 3 == 0);
           List<Match> truth = truth(query, 7, filter);
-          assertThat(index.nearest(query, 7, 1 << 20, filter, NO_CHECK)).isEqualTo(truth);
+          assertThat(nearest(query, 7, 1 << 20, filter, NO_CHECK)).isEqualTo(truth);
           for (Match match : truth) {
-            assertThat(index.distance(match.label(), query)).isEqualTo(match.distance());
+            assertThat(distance(match.label(), query)).isEqualTo(match.distance());
           }
           assertThat(index.contains(label)).isEqualTo(model.containsKey(label));
         }
@@ -168,13 +168,33 @@ class VectorIndexTest {
     for (int i = 0; i < 10; i++) {
       byte[] query = vector();
       List<Match> truth = truth(query, 30, null);
-      List<Match> found = index.within(query, truth.getLast().distance(), 0.01, null, NO_CHECK);
+      List<Match> found = within(query, truth.getLast().distance(), 0.01, null, NO_CHECK);
       assertThat(found).allMatch(match -> match.distance() <= truth.getLast().distance());
       inRange += found.size();
     }
     assertThat(inRange).isGreaterThan(280);
-    assertThat(index.within(vector(), 1000, 0, null, NO_CHECK)).hasSize(1000);
-    assertThat(index.within(vector(), 1000, 0, filter(label -> label < 5), NO_CHECK)).hasSize(4);
+    assertThat(within(vector(), 1000, 0, null, NO_CHECK)).hasSize(1000);
+    assertThat(within(vector(), 1000, 0, filter(label -> label < 5), NO_CHECK)).hasSize(4);
+  }
+
+  private List<Match> nearest(
+      byte[] query, int k, int ef, @Nullable LabelFilter filter, Runnable check) {
+    try (VectorIndex.View view = index.view()) {
+      return view.nearest(query, k, ef, filter, check);
+    }
+  }
+
+  private List<Match> within(
+      byte[] query, float radius, double epsilon, @Nullable LabelFilter filter, Runnable check) {
+    try (VectorIndex.View view = index.view()) {
+      return view.within(query, radius, epsilon, filter, check);
+    }
+  }
+
+  private float distance(long label, byte[] query) {
+    try (VectorIndex.View view = index.view()) {
+      return view.distance(label, query);
+    }
   }
 
   @Test
@@ -199,10 +219,10 @@ class VectorIndexTest {
       remove(label);
     }
     drain();
-    assertThat(index.nearest(zero, 50, 0, null, NO_CHECK))
+    assertThat(nearest(zero, 50, 0, null, NO_CHECK))
         .hasSize(50)
         .allMatch(match -> match.distance() == 0);
-    assertThat(index.within(zero, 0, 0, null, NO_CHECK)).hasSize(800);
+    assertThat(within(zero, 0, 0, null, NO_CHECK)).hasSize(800);
     assertThat(recall(40, null)).isGreaterThan(0.9);
   }
 
@@ -213,7 +233,7 @@ class VectorIndexTest {
     }
     drain();
     byte[] query = vector();
-    List<Match> found = index.nearest(query, 15, 0, null, NO_CHECK);
+    List<Match> found = nearest(query, 15, 0, null, NO_CHECK);
     assertThat(found).hasSize(15).doesNotHaveDuplicates().isSubsetOf(truth(query, 20, null));
   }
 
@@ -227,7 +247,7 @@ class VectorIndexTest {
     drain();
     index.replace(1, new long[] {identity(1, vector)}, List.of(vector.clone()));
     assertThat(index.backlog()).isZero();
-    assertThat(index.nearest(vector, 5, 0, null, NO_CHECK)).containsExactly(new Match(1, 0));
+    assertThat(nearest(vector, 5, 0, null, NO_CHECK)).containsExactly(new Match(1, 0));
     assertThat(index.bytes()).isLessThan(600);
   }
 
@@ -261,7 +281,7 @@ class VectorIndexTest {
           addLinked(50);
         };
     Runnable onAnotherThread = () -> CompletableFuture.runAsync(churn).join();
-    assertThat(index.nearest(query, 600, 0, null, onAnotherThread)).isEqualTo(truth);
+    assertThat(nearest(query, 600, 0, null, onAnotherThread)).isEqualTo(truth);
     assertThat(index.size()).isLessThan(300);
   }
 
@@ -274,7 +294,7 @@ class VectorIndexTest {
         () -> {
           throw new CancellationException();
         };
-    assertThatThrownBy(() -> index.nearest(vector(), 1, 0, null, cancel))
+    assertThatThrownBy(() -> nearest(vector(), 1, 0, null, cancel))
         .isInstanceOf(CancellationException.class);
     remove(0);
     addLinked(1);
@@ -296,10 +316,10 @@ class VectorIndexTest {
               }
             });
     do {
-      List<Match> all = index.nearest(query, 1000, 0, null, NO_CHECK);
+      List<Match> all = nearest(query, 1000, 0, null, NO_CHECK);
       List<Match> old = all.stream().filter(match -> staying.containsKey(match.label())).toList();
       assertThat(old.size() == 300 && truth.containsAll(old)).isTrue();
-      assertThat(index.nearest(query, 10, 0, null, NO_CHECK))
+      assertThat(nearest(query, 10, 0, null, NO_CHECK))
           .hasSize(10)
           .allMatch(match -> match.label() >= 300 || truth.contains(match));
     } while (!churn.isDone());

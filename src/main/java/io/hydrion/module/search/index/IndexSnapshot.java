@@ -7,13 +7,20 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A point-in-time view of a search index. It is immutable, except that the vector indexes are
- * shared with the live index.
+ * A point-in-time view of a search index. Its segments stay usable after it is closed, but its
+ * vectors do not.
  *
  * @param segments the segments, oldest first
- * @param vectors the vector indexes by field number
+ * @param vectors the vectors of each vector field, by field number; empty if they were not asked
+ *     for
  */
-public record IndexSnapshot(List<SegmentView> segments, Map<Integer, VectorIndex> vectors) {
+public record IndexSnapshot(List<SegmentView> segments, Map<Integer, VectorIndex.View> vectors)
+    implements AutoCloseable {
+  @Override
+  public void close() {
+    vectors.values().forEach(VectorIndex.View::close);
+  }
+
   /** Returns the number of live documents in this snapshot. */
   public long count() {
     long count = 0;

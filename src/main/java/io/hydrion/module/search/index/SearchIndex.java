@@ -13,6 +13,7 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.algorithm.MurmurHash2;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -79,9 +80,11 @@ public final class SearchIndex {
   private final LongConsumer memory;
   private final ToIntFunction<byte[]> indexesOfKey;
   private volatile Schema schema;
-  private volatile @Nullable IndexSnapshot latest;
   private volatile boolean isClosed;
   private volatile int backlogAllowed = Integer.MAX_VALUE;
+
+  /** The segments of the latest snapshot, or null if the index has changed since. */
+  private volatile @Nullable List<SegmentView> latest;
 
   @GuardedBy("this")
   private long linkSteps;
@@ -212,24 +215,27 @@ public final class SearchIndex {
       @Nullable Location before,
       @Nullable DocumentAnalysis document,
       Schema analyzedBy) {
-    if (document == null) {
-      schema.vectors.values().forEach(vectors -> vectors.remove(label));
-    } else {
+    List<Runnable> vectorChanges = new ArrayList<>();
+    if (document != null) {
       List<List<byte[]>> byField = document.takeVectors();
       analyzedBy.vectors.forEach(
           (field, vectors) -> {
             List<byte[]> own = byField.get(field);
-            vectors.replace(
-                label, own.stream().mapToLong(v -> identity(document, v)).toArray(), own);
+            long[] identities = own.stream().mapToLong(v -> identity(document, v)).toArray();
+            vectorChanges.add(() -> vectors.replace(label, identities, own));
           });
     }
+    // The vectors change under the same monitor as the segments, so a snapshot has both or neither.
     synchronized (this) {
       if (isClosed) {
         return false;
       } else if (before != null) {
         remove(label, before);
       }
-      if (document != null) {
+      if (document == null) {
+        schema.vectors.values().forEach(vectors -> vectors.remove(label));
+      } else {
+        vectorChanges.forEach(Runnable::run);
         buffer.put(label, document);
         bufferedBytes += document.bytes();
         added++;
@@ -322,12 +328,18 @@ public final class SearchIndex {
 
   // ---- reads
 
-  /** Returns a point-in-time snapshot of the index that includes all completed writes. */
-  public IndexSnapshot snapshot() {
-    IndexSnapshot snapshot = latest;
-    if (snapshot != null) {
-      return snapshot;
+  /**
+   * Returns a point-in-time snapshot of the index that includes all completed writes.
+   *
+   * @param hasVectors whether it includes the vectors, in which case the caller must close it.
+   *     Until then, writes keep a copy of each graph node that they change.
+   */
+  public IndexSnapshot snapshot(boolean hasVectors) {
+    List<SegmentView> sealed = latest;
+    if (sealed != null && !hasVectors) {
+      return new IndexSnapshot(sealed, Map.of());
     }
+    IndexSnapshot snapshot;
     boolean seals;
     synchronized (this) {
       seals = !buffer.isEmpty();
@@ -335,30 +347,53 @@ public final class SearchIndex {
         seal();
         charge();
       }
-      snapshot =
-          new IndexSnapshot(segments.stream().map(IndexSegment::view).toList(), schema.vectors);
-      latest = snapshot;
+      sealed = latest;
+      if (sealed == null) {
+        sealed = segments.stream().map(IndexSegment::view).toList();
+        latest = sealed;
+      }
+      Map<Integer, VectorIndex.View> views = new HashMap<>();
+      if (hasVectors) {
+        schema.vectors.forEach((field, vectors) -> views.put(field, vectors.view()));
+      }
+      snapshot = new IndexSnapshot(sealed, views);
     }
-    if (seals) {
-      mergeQuickly();
+    try {
+      if (seals) {
+        mergeQuickly();
+      }
+    } catch (RuntimeException | OutOfMemoryError e) {
+      snapshot.close();
+      throw e;
     }
     return snapshot;
   }
 
   /**
    * Returns an index snapshot that contains only the current document of one key. The caller must
-   * prevent concurrent changes to the key.
+   * prevent concurrent changes to the key. The snapshot shares nothing with the index, so it need
+   * not be closed.
    */
   public IndexSnapshot snapshotOf(byte[] key, DocumentContent content) {
     Schema current = schema;
     List<SegmentView> one = List.of();
+    Map<Integer, VectorIndex.View> views = new HashMap<>();
     DocumentAnalysis document =
         contains(key) ? DocumentAnalysis.read(current.definition, key, content, () -> 1) : null;
     if (document != null) {
       document.analyze();
       one = List.of(SegmentBuilder.seal(List.of(document), current.definition).view());
+      List<List<byte[]>> byField = document.takeVectors();
+      for (IndexField field : current.definition.fields()) {
+        IndexField.VectorOptions options = field.vector();
+        if (options != null) {
+          VectorIndex own = VectorIndex.flat(options.space());
+          byField.get(field.number()).forEach(vector -> own.add(document.label(), 0, vector));
+          views.put(field.number(), own.view());
+        }
+      }
     }
-    return new IndexSnapshot(one, current.vectors);
+    return new IndexSnapshot(one, views);
   }
 
   /**

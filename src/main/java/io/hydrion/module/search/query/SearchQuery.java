@@ -37,6 +37,11 @@ public record SearchQuery(Clause filter, @Nullable VectorQuery nearest, List<Vec
     return yields.stream().map(VectorQuery::name).toList();
   }
 
+  /** Whether the query has a KNN or VECTOR_RANGE clause. */
+  public boolean usesVectors() {
+    return nearest != null || leaves(Clause.Within.class, true).findAny().isPresent();
+  }
+
   /** The highest number of a field that the query searches; -1 if it searches none. */
   public int lastField(IndexDefinition definition) {
     int lastText = -1;

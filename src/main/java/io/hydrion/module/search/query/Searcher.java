@@ -121,8 +121,8 @@ public final class Searcher {
     BiFunction<@Nullable LabelFilter, Runnable, List<VectorIndex.Match>> search =
         (among, check) ->
             vectors(nearest).nearest(nearest.vector, nearest.k, nearest.ef, among, check);
-    // Try an unfiltered KNN search first: its results are usually all in the snapshot and in scope.
-    if (query.filter() == Clause.Constant.ALL && snapshot.count() > 1) {
+    // Try an unfiltered KNN search first: its results are usually all in scope.
+    if (query.filter() == Clause.Constant.ALL) {
       LongSet found = run(nearest, null, search);
       if (found
           .longStream()
@@ -136,18 +136,14 @@ public final class Searcher {
   }
 
   private LongSet within(VectorQuery range) {
-    LabelFilter only =
-        snapshot.count() > 1
-            ? null
-            : new Allowed(new Matches(compiler.compile(Clause.Constant.ALL, false), Scope.ALL));
     return run(
         range,
-        only,
+        null,
         (among, check) ->
             vectors(range).within(range.vector, (float) range.radius, range.epsilon, among, check));
   }
 
-  private VectorIndex vectors(VectorQuery of) {
+  private VectorIndex.View vectors(VectorQuery of) {
     return requireNonNull(snapshot.vectors().get(of.field.number()));
   }
 

@@ -66,7 +66,7 @@ final class DocumentRemoval {
    */
   static void start(
       Request request, RespWriter out, Indexes indexes, LiveIndex live, CommandHandler drop) {
-    IndexSnapshot snapshot = live.index().snapshot();
+    IndexSnapshot snapshot = live.index().snapshot(false);
     Indexes.Registration suspended = indexes.suspend(live, UNDER_WAY, Long.MAX_VALUE);
     if (suspended == null) {
       throw IndexCatalog.noSuchIndex(live.name());

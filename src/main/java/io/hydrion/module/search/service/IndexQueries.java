@@ -207,6 +207,8 @@ final class IndexQueries {
       throw e.reason() == BudgetException.Reason.TIMEOUT
           ? new CommandError(QueryCall.TIMED_OUT)
           : e;
+    } finally {
+      call.releaseVectors();
     }
   }
 

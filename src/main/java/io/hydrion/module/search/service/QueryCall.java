@@ -20,6 +20,7 @@ import io.hydrion.module.search.index.DocumentTable;
 import io.hydrion.module.search.index.IndexSnapshot;
 import io.hydrion.module.search.index.SegmentView;
 import io.hydrion.module.search.query.QueryOptions;
+import io.hydrion.module.search.query.SearchQuery;
 import io.hydrion.module.search.schema.IndexDefinition;
 import io.hydrion.module.search.schema.IndexField;
 import io.hydrion.protocol.CommandError;
@@ -65,6 +66,10 @@ final class QueryCall {
   private RunningQuery query;
   private @Nullable Request nested;
   private @Nullable IndexSnapshot snapshot;
+
+  /** The snapshot that was taken last, until it is closed. */
+  private @Nullable IndexSnapshot unclosed;
+
   private long now;
 
   /** The index's count of compound writes before the snapshot was taken. */
@@ -76,6 +81,7 @@ final class QueryCall {
   /** The highest schema field number that the command uses, or 0 if it uses none. */
   private int lastField;
 
+  private boolean usesVectors;
   private int commands;
   private boolean allowsPartialResult;
   private boolean isPartial;
@@ -302,6 +308,12 @@ final class QueryCall {
     lastField = Math.max(lastField, field);
   }
 
+  /** Records the fields that a query searches. Must be called before {@link #snapshot}. */
+  void use(SearchQuery search) {
+    use(search.lastField(definition));
+    usesVectors |= search.usesVectors();
+  }
+
   /** Whether a field has been read from every document of the snapshot. */
   boolean isScanned(IndexField field) {
     return field.number() < scannedFields;
@@ -401,10 +413,10 @@ final class QueryCall {
     for (boolean locksAll = false; ; locksAll = !locksAll) {
       long writes = live.compoundWrites();
       long shards = locksAll ? data.keyspace().allShards() : live.compoundShards();
-      IndexSnapshot[] taken = {null};
       Runnable take =
           () -> {
-            taken[0] = live.index().snapshot();
+            releaseVectors();
+            unclosed = live.index().snapshot(usesVectors);
             // Mark the transactions in the locked shards as finished, unless this query runs inside
             // one that is still open.
             live.endCompoundWrites(nested == null ? shards : 0);
@@ -415,7 +427,7 @@ final class QueryCall {
       if (data.keyspace().tryUnderLocks(shards, take)) {
         if (locksAll || live.compoundWrites() == writes) {
           compoundWrites = writes;
-          return requireNonNull(taken[0]);
+          return requireNonNull(unclosed);
         }
       } else if (place() == Place.EVENT_LOOP) {
         throw wouldWait();
@@ -423,6 +435,17 @@ final class QueryCall {
         budget.check();
         LockSupport.parkNanos(WAIT_NANOS); // let other threads use the shard locks first
       }
+    }
+  }
+
+  /**
+   * Closes the snapshot at the end of a command. A cursor needs only its segments afterwards,
+   * because vector searches run before the first row.
+   */
+  void releaseVectors() {
+    if (unclosed != null) {
+      unclosed.close();
+      unclosed = null;
     }
   }
 

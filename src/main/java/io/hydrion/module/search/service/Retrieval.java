@@ -105,7 +105,7 @@ final class Retrieval {
     this.needsScores = needsScores || order.kind() == ResultOrder.Kind.SCORE;
     budget = call.budget;
     scoreLoad = needsScores ? loads.indexOf(new Load(Load.Kind.YIELD, AggregateSteps.SCORE)) : -1;
-    call.use(query.lastField(call.definition));
+    call.use(query);
     use(order.property());
     loads.forEach(load -> use(load.name()));
   }

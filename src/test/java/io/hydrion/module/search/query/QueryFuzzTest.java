@@ -6,6 +6,7 @@ import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.json.Json;
 import io.hydrion.module.json.JsonTextReader;
+import io.hydrion.module.search.index.IndexSnapshot;
 import io.hydrion.module.search.index.SearchIndex;
 import io.hydrion.module.search.schema.DocumentContent;
 import io.hydrion.module.search.schema.IndexDefinition;
@@ -57,12 +58,11 @@ class QueryFuzzTest {
     QueryOptions options = new QueryOptions(dialect, 2, 200);
     options.parameters.put("x", "12");
     Budget budget = new Budget();
-    try {
+    try (IndexSnapshot snapshot = INDEX.snapshot(true)) {
       SearchQuery query = QueryParser.parse(text, DEFINITION, options, budget);
       assertThat(QueryExplainer.explain(query, DEFINITION, budget)).isNotEmpty();
       Searcher.Matches matches =
-          new Searcher(INDEX.snapshot(), DEFINITION, query, options, budget)
-              .matches(Searcher.Scope.ALL);
+          new Searcher(snapshot, DEFINITION, query, options, budget).matches(Searcher.Scope.ALL);
       while (matches.next()) {
         assertThat(matches.score()).isNotNegative();
       }

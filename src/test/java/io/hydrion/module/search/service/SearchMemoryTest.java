@@ -12,6 +12,7 @@ import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.SearchModel;
 import io.hydrion.testing.TestSeed;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
@@ -166,6 +167,27 @@ class SearchMemoryTest extends SearchServers {
               .count();
     }
     return (double) found / (100 * Math.min(10, among));
+  }
+
+  @Test
+  void finishedVectorQueriesAndIdleCursors_keepNoOldVectors() {
+    HydrionClient client = start("a").client();
+    check(client, VECTORS.replace("HNSW", "FLAT"), "OK");
+    Random random = new Random(TestSeed.get());
+    writeVectors(client, 50, random);
+    double before = figure(client, "vectors", "vector_index_sz_mb");
+    String range = "-@v:[VECTOR_RANGE 0 $q]";
+    for (List<String> query :
+        List.of(
+            List.of("FT.SEARCH", "vectors", "*=>[KNN 3 @v $q]"),
+            List.of("FT.PROFILE", "vectors", "SEARCH", "QUERY", range),
+            List.of("FT.AGGREGATE", "vectors", range, "WITHCURSOR", "COUNT", "1"))) {
+      List<String> words = new ArrayList<>(query);
+      words.addAll(List.of("PARAMS", "2", "q", SearchModel.blob(vector(random)), "DIALECT", "2"));
+      assertThat(CommandTest.run(client, words.toArray(String[]::new))).isInstanceOf(List.class);
+    }
+    writeVectors(client, 50, random);
+    assertThat(figure(client, "vectors", "vector_index_sz_mb")).isEqualTo(before);
   }
 
   @Test
