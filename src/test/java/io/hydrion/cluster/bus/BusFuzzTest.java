@@ -126,7 +126,8 @@ class BusFuzzTest {
     seeds.add(message(Kind.NODE, "\7" + move + OTHER)); // announces a newer topology
     seeds.add(message(Kind.NODE, "\11" + move + "\4s")); // requests an event stream's versions
     // Requests all events.
-    seeds.add(message(Kind.NODE, "\11" + move + "\3" + move + "\0\0\0\1\0" + move));
+    seeds.add(
+        message(Kind.NODE, "\11" + move + "\3" + move + move + "\0\0\0\1" + "\0".repeat(7) + move));
 
     // Inputs that have triggered bugs in the past.
     seeds.add(Bytes.concat(new byte[] {FRAMES}, Bytes.of("\177\0\0\0")));

@@ -58,37 +58,25 @@ final class StreamRouter {
   private static final byte VERSIONS = 4;
   private static final byte SNAPSHOT = 5;
 
-  /**
-   * The operation code for an append with several events or with metadata. An older node rejects
-   * this code, whereas with APPEND it would silently drop the extra data.
-   */
-  private static final byte APPEND_EXTENDED = 6;
-
   /** The operation code that requests the next page of events for a cluster-wide subscription. */
-  private static final byte FOLLOW = 7;
+  private static final byte FOLLOW = 6;
 
   /**
    * The operation code with which a witness node requests the next page, including deletions, for a
    * subscription to all events.
    */
-  private static final byte TAIL = 8;
+  private static final byte TAIL = 7;
 
   /**
    * The operation code that requests the end position of the primary's event log, where a
    * subscription to new events starts.
    */
-  private static final byte END = 9;
+  private static final byte END = 8;
 
   /**
    * The operation code that requests the names of event streams, in the form of {@link #FOLLOW}.
    */
-  private static final byte NAMES = 10;
-
-  /**
-   * A flag in the operation code of a backward or filtered read. Without the flag, an older node
-   * would ignore the direction and the filter.
-   */
-  private static final byte SELECTIVE = 0x40;
+  private static final byte NAMES = 9;
 
   private static final byte DONE = 0;
   private static final byte REFUSED = 1;
@@ -151,8 +139,7 @@ final class StreamRouter {
       List<AppendRequest> parts = request.parts();
       byte[] question =
           EventCopies.newBytes(1 + parts.stream().mapToInt(AppendRequest::size).sum());
-      boolean isPlain = parts.size() == 1 && request.content.metadata().length == 0;
-      question[0] = isPlain ? APPEND : APPEND_EXTENDED;
+      question[0] = APPEND;
       int at = 1;
       for (AppendRequest part : parts) {
         AppendResult expected = new AppendResult(0, part.version, false);
@@ -178,12 +165,11 @@ final class StreamRouter {
       return reader.versions(stream);
     }
     ByteBuffer answer = ask(name, message(VERSIONS, name.length).put(name).array());
-    long first = answer.getLong();
-    long next = answer.getLong();
-    return answer.hasRemaining() // older nodes omit the retention
-        ? new StreamVersions(
-            first, next, answer.getLong(), new Retention(answer.getLong(), answer.getLong()))
-        : new StreamVersions(first, next, first, Retention.NONE);
+    return new StreamVersions(
+        answer.getLong(),
+        answer.getLong(),
+        answer.getLong(),
+        new Retention(answer.getLong(), answer.getLong()));
   }
 
   boolean serves(byte[] stream) {
@@ -387,18 +373,13 @@ final class StreamRouter {
   byte[] answer(byte[] question, ReadMemory memory) throws IOException {
     ByteBuffer in = ByteBuffer.wrap(question);
     try {
-      byte code = in.get();
-      boolean isSelective = (code & SELECTIVE) != 0;
-      int operation = code & ~SELECTIVE;
+      byte operation = in.get();
       return switch (operation) {
-        case APPEND, APPEND_EXTENDED -> answerAppend(question);
-        case READ, READ_ALL ->
-            limited(in.getLong(), answerRead(in, operation == READ_ALL, isSelective, memory));
-        case FOLLOW ->
-            limited(in.getLong(), answerStep(reader::pageWithDeletions, in, isSelective, memory));
-        case NAMES ->
-            limited(in.getLong(), answerStep(reader::pageOfNames, in, isSelective, memory));
-        case TAIL -> limited(in.getLong(), answerTail(in, isSelective, memory));
+        case APPEND -> answerAppend(question);
+        case READ, READ_ALL -> limited(in.getLong(), answerRead(in, operation == READ_ALL, memory));
+        case FOLLOW -> limited(in.getLong(), answerStep(reader::pageWithDeletions, in, memory));
+        case NAMES -> limited(in.getLong(), answerStep(reader::pageOfNames, in, memory));
+        case TAIL -> limited(in.getLong(), answerTail(in, memory));
         case END -> message(DONE, 8).putLong(reader.end()).array();
         case VERSIONS -> {
           StreamVersions versions = reader.versions(served(in));
@@ -478,11 +459,10 @@ final class StreamRouter {
     }
   }
 
-  private byte[] answerRead(ByteBuffer in, boolean isOfAll, boolean isSelective, ReadMemory memory)
-      throws IOException {
+  private byte[] answerRead(ByteBuffer in, boolean isOfAll, ReadMemory memory) throws IOException {
     long from = in.getLong();
     int most = in.getInt();
-    Selection rules = rules(in, isSelective);
+    Selection rules = rules(in);
     Selection which =
         new Selection(
             isOfAll ? null : served(in),
@@ -503,11 +483,10 @@ final class StreamRouter {
     }
   }
 
-  private byte[] answerTail(ByteBuffer in, boolean isSelective, ReadMemory memory)
-      throws IOException {
+  private byte[] answerTail(ByteBuffer in, ReadMemory memory) throws IOException {
     long from = in.getLong();
     int most = in.getInt();
-    Selection which = rules(in, isSelective).from(from);
+    Selection which = rules(in).from(from);
     try (Held<Page> held =
         memory.read(
             false,
@@ -517,12 +496,11 @@ final class StreamRouter {
     }
   }
 
-  private byte[] answerStep(
-      EventReader.Pages pages, ByteBuffer in, boolean isSelective, ReadMemory memory)
+  private byte[] answerStep(EventReader.Pages pages, ByteBuffer in, ReadMemory memory)
       throws IOException {
     in.getLong(); // skip the request's start position: its checkpoint is used instead
     int most = in.getInt();
-    Selection rules = rules(in, isSelective);
+    Selection rules = rules(in);
     String from = text(in);
     try (Held<Step> held =
         memory.read(
@@ -579,20 +557,18 @@ final class StreamRouter {
 
   private static ByteBuffer question(
       byte operation, long bytesMax, Selection which, int most, int more) {
-    boolean isSelective = which.isBackward() || which.isFiltered();
     List<byte[]> texts =
         Stream.concat(Stream.of(which.prefix()), which.types().stream()).map(Bytes::utf8).toList();
-    int extra = isSelective ? 2 + texts.stream().mapToInt(text -> 4 + text.length).sum() : 0;
+    int textBytes = texts.stream().mapToInt(text -> 4 + text.length).sum();
     ByteBuffer out =
-        message((byte) (isSelective ? operation | SELECTIVE : operation), 21 + extra + more)
+        message(operation, 23 + textBytes + more)
             .putLong(bytesMax)
             .putLong(which.from())
             .putInt(most)
-            .put(flag(which.includesDeleted()));
-    if (isSelective) {
-      out.put(flag(which.isBackward())).put((byte) which.types().size());
-      texts.forEach(text -> out.putInt(text.length).put(text));
-    }
+            .put(flag(which.includesDeleted()))
+            .put(flag(which.isBackward()))
+            .put((byte) which.types().size());
+    texts.forEach(text -> out.putInt(text.length).put(text));
     return out;
   }
 
@@ -600,11 +576,8 @@ final class StreamRouter {
    * Decodes the selection options of a read request, such as direction and filters, but not its
    * event stream or start position.
    */
-  private static Selection rules(ByteBuffer in, boolean isSelective) {
+  private static Selection rules(ByteBuffer in) {
     Selection rules = new Selection(null, 0, in.get() != 0);
-    if (!isSelective) {
-      return rules;
-    }
     rules = in.get() != 0 ? rules.backward() : rules;
     int count = in.get();
     rules = rules.withPrefix(new String(sized(in), StandardCharsets.UTF_8));
