@@ -31,6 +31,7 @@ import io.hydrion.store.Shard;
 import io.hydrion.store.ShardLocks;
 import io.hydrion.testing.Integration;
 import java.io.IOException;
+import java.io.ObjectInputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -207,6 +208,16 @@ class ArchitectureTest {
         (from, to) ->
             (isIn(from, "command") || (isIn(from, "module") && !isIn(from, "module.event")))
                 && to.isEquivalentTo(Reservation.class));
+  }
+
+  /** Java deserialization lets the input choose which classes are created. */
+  @Test
+  void javaDeserialization_isNeverUsed() {
+    noClasses()
+        .should()
+        .dependOnClassesThat()
+        .belongToAnyOf(ObjectInputStream.class)
+        .check(classes);
   }
 
   /** The native code of lz4-java ends the process on an x86 CPU without AVX2. */

@@ -10,9 +10,7 @@ import io.scalecube.cluster.membership.MembershipEvent;
 import io.scalecube.cluster.metadata.MetadataCodec;
 import io.scalecube.cluster.transport.api.Message;
 import io.scalecube.cluster.transport.api.Transport;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.ObjectOutputStream;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.nio.ByteBuffer;
@@ -112,6 +110,7 @@ public final class Gossip implements AutoCloseable {
             .membership(
                 config ->
                     config
+                        .namespace(GossipCodec.NAMESPACE)
                         .seedMembers(SEEDS)
                         .syncInterval(SYNC_MILLIS)
                         .syncTimeout(Integer.MAX_VALUE)
@@ -144,8 +143,8 @@ public final class Gossip implements AutoCloseable {
    */
   public CompletableFuture<byte[]> receive(byte[] bytes) {
     try {
-      transport.receive(GossipInput.message(bytes));
-    } catch (IOException | ReflectiveOperationException | RuntimeException e) {
+      transport.receive(GossipCodec.decode(bytes));
+    } catch (IOException | RuntimeException e) {
       LOG.warn("Ignoring a message between nodes: {}", e.toString());
     }
     return CompletableFuture.completedFuture(new byte[0]);
@@ -226,14 +225,6 @@ public final class Gossip implements AutoCloseable {
     }
   }
 
-  private static byte[] write(Message message) throws IOException {
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (ObjectOutputStream out = new ObjectOutputStream(bytes)) {
-      message.writeExternal(out);
-    }
-    return bytes.toByteArray();
-  }
-
   /**
    * Carries the gossip library's messages over the cluster bus. A response is an ordinary message
    * with the request's correlation ID.
@@ -301,10 +292,11 @@ public final class Gossip implements AutoCloseable {
                 // Remove the correlation ID from the gossip sync request, because no caller waits
                 // for its reply.
                 headers.remove(Message.HEADER_CORRELATION_ID);
-                greeting = write(Message.withHeaders(headers).data(message.data()).build());
+                greeting =
+                    GossipCodec.encode(Message.withHeaders(headers).data(message.data()).build());
               }
               if (!address.equals(SEEDS)) {
-                network.accept(address, write(message));
+                network.accept(address, GossipCodec.encode(message));
               }
             } catch (IOException e) {
               throw new java.io.UncheckedIOException(e);

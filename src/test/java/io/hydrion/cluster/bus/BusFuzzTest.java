@@ -14,11 +14,8 @@ import io.hydrion.cluster.topology.Topology;
 import io.hydrion.config.Config;
 import io.hydrion.testing.FuzzedServer;
 import io.hydrion.util.Bytes;
-import io.scalecube.cluster.transport.api.Message;
-import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
-import java.io.ObjectOutputStream;
 import java.net.Socket;
 import java.net.SocketException;
 import java.nio.ByteBuffer;
@@ -118,6 +115,11 @@ class BusFuzzTest {
     seeds.add(json(Kind.REPORT, Map.of("cluster", cluster, "report", report)));
     seeds.add(json(Kind.VOTE, Map.of("cluster", cluster, "votes", true, "index", 1)));
     seeds.add(message(Kind.GOSSIP, "\0" + greeting(other)));
+    String member = "\1\0\1i\0\1a\0\3h:1";
+    seeds.add(gossip("fdetector/pingReq", "\1" + member + member + "\0\0"));
+    seeds.add(gossip("metadata/resp", "\1" + member + "\0\0\0\2{}"));
+    String rumor = "\1\0\24sc/membership/gossip\0\0\1" + member + "\1\0\0\0\0\1";
+    seeds.add(gossip("gossip/req", "\1\0\0\0\1\1\0\1i" + rumor + "\0".repeat(8) + "\0\1i"));
     seeds.add(message(Kind.RAFT, "\1" + voteRequest(own)));
     ClusterJsonTest.CHANGES.forEach(change -> seeds.add(json(Kind.PROPOSE, change)));
     String move = "\0".repeat(8);
@@ -134,12 +136,12 @@ class BusFuzzTest {
     seeds.add(Bytes.concat(new byte[] {FRAMES}, Bytes.of("\0\0\0\1\7")));
     seeds.add(message(Kind.GOSSIP, ""));
     seeds.add(message(Kind.GOSSIP, "\377"));
-    // A serialized map that claims 2^30 entries.
-    seeds.add(message(Kind.GOSSIP, "\0\254\355\0\5\167\6\77\0\0\0\0\0\160"));
+    // A list that claims 2^30 members.
+    seeds.add(gossip("membership/sync", "\1\100\0\0\0"));
     seeds.add(message(Kind.NODE, "\11" + move + "\2"));
     for (String qualifier :
         List.of("membership/sync", "fdetector/ping", "gossip/req", "metadata/req")) {
-      seeds.add(message(Kind.GOSSIP, "\0" + withoutData("sc/" + qualifier)));
+      seeds.add(gossip(qualifier, "\0")); // without a payload
     }
     seeds.add(message(Kind.NODE, "\1" + move));
     seeds.add(message(Kind.REPORT, "{}"));
@@ -157,12 +159,9 @@ class BusFuzzTest {
     }
   }
 
-  private static String withoutData(String qualifier) throws IOException {
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (ObjectOutputStream out = new ObjectOutputStream(bytes)) {
-      Message.withQualifier(qualifier).build().writeExternal(out);
-    }
-    return Bytes.string(bytes.toByteArray());
+  private static byte[] gossip(String type, String payload) {
+    String qualifier = "\0" + (char) (3 + type.length()) + "sc/" + type;
+    return message(Kind.GOSSIP, "\0\1" + qualifier + "\1\0\3h:1\0" + payload);
   }
 
   private static String voteRequest(MemberMetadata to) {
