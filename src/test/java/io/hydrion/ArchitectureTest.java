@@ -71,7 +71,7 @@ class ArchitectureTest {
           cluster.topology cluster.controller cluster.proxy cluster
           cluster.migration
           cluster.bus cluster.gossip cluster.raft cluster.agent
-          server server.resp server.http server.http.routes tool
+          server server.resp server.vertx server.http server.http.routes tool
           command command.string command.hash command.list command.set command.zset command.stream
           command.array command.geo command.key command.connection command.script
           command.replication command.cluster command.info command.server
@@ -449,6 +449,18 @@ class ArchitectureTest {
         .should()
         .callMethodWhere(locks)
         .because("Execution is the one way to run a command or to change keys")
+        .check(classes);
+  }
+
+  @Test
+  void internalsOfVertx_areUsedInOnePackage() {
+    noClasses()
+        .that()
+        .resideOutsideOfPackage("io.hydrion.server.vertx")
+        .should()
+        .dependOnClassesThat()
+        .resideInAnyPackage("io.vertx..impl..", "io.vertx..internal..", "io.vertx..spi..")
+        .because("they can change in any release of Vert.x")
         .check(classes);
   }
 

@@ -1,10 +1,9 @@
 package io.hydrion.server.http;
 
+import io.hydrion.server.vertx.VertxInternals;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import io.vertx.core.http.HttpServerRequest;
-import io.vertx.core.internal.buffer.BufferInternal;
-import io.vertx.core.internal.http.HttpServerRequestInternal;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
 import java.util.regex.Pattern;
@@ -58,7 +57,7 @@ final class BodyReader implements BodySink {
   void read(Runnable then) {
     HttpServerRequest request = context.request();
     memory.addReader(request, this);
-    request.handler(chunk -> take(((BufferInternal) chunk).getByteBuf()));
+    request.handler(chunk -> take(VertxInternals.unwrap(chunk)));
     request.endHandler(end -> finish(then));
   }
 
@@ -76,7 +75,7 @@ final class BodyReader implements BodySink {
   public boolean offer(long offset, ByteBuf chunk) {
     boolean isNext = offset == length;
     if (isNext) {
-      ((HttpServerRequestInternal) context.request()).context().dispatch(chunk, this::take);
+      VertxInternals.dispatch(context.request(), chunk, this::take);
     }
     return isNext;
   }

@@ -6,6 +6,8 @@ import io.hydrion.execution.session.PendingLogins;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.server.Backend;
+import io.hydrion.server.vertx.Http1Decoder;
+import io.hydrion.server.vertx.Http2Faults;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
@@ -22,7 +24,6 @@ import io.netty.handler.ssl.SslHandler;
 import io.vertx.core.http.HttpConnection;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpVersion;
-import io.vertx.core.http.impl.VertxHttpRequestDecoder;
 import it.unimi.dsi.fastutil.ints.Int2ObjectMap;
 import it.unimi.dsi.fastutil.ints.Int2ObjectOpenHashMap;
 import java.util.HashMap;
@@ -212,7 +213,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     if (decoder != null || http2 != null) {
       return true;
     }
-    ChannelHandlerContext theirs = pipeline.context(VertxHttpRequestDecoder.class);
+    ChannelHandlerContext theirs = Http1Decoder.find(pipeline);
     if (theirs != null) {
       decoder = new RequestDecoder(EventLoopServer.DECODING, () -> readers.get(HTTP1_STREAM));
       pipeline.replace(theirs.name(), theirs.name(), decoder);

@@ -16,9 +16,9 @@ import io.hydrion.security.audit.Actor;
 import io.hydrion.security.audit.LogTags;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
+import io.hydrion.server.vertx.VertxInternals;
 import io.hydrion.util.ThreadConfinement;
 import io.hydrion.util.io.OsErrors;
-import io.netty.buffer.Unpooled;
 import io.vertx.core.Future;
 import io.vertx.core.Handler;
 import io.vertx.core.Promise;
@@ -27,7 +27,6 @@ import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.core.http.HttpVersion;
-import io.vertx.core.internal.buffer.BufferInternal;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
 import java.util.List;
@@ -463,7 +462,7 @@ public final class Exchange {
   /** Responds with a range of a buffer, taking ownership of the buffer. */
   public void respond(int status, String contentType, OutputBuffer body, int offset, int length) {
     byte[] array = body.detach();
-    Buffer bytes = BufferInternal.buffer(Unpooled.wrappedBuffer(array, offset, length));
+    Buffer bytes = VertxInternals.wrap(array, offset, length);
     if (array.length < BufferPool.POOLED_MIN) {
       respond(status, contentType, bytes);
       return;

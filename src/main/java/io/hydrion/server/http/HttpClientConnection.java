@@ -14,6 +14,7 @@ import io.hydrion.security.tls.TlsPeer;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
 import io.hydrion.server.LoopWorkers;
+import io.hydrion.server.vertx.VertxInternals;
 import io.hydrion.util.ThreadConfinement;
 import io.hydrion.util.io.Addresses;
 import io.netty.buffer.Unpooled;
@@ -32,7 +33,6 @@ import io.vertx.core.Handler;
 import io.vertx.core.http.HttpConnection;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpVersion;
-import io.vertx.core.http.impl.HttpServerConnection;
 import io.vertx.ext.web.handler.HttpException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -121,11 +121,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   }
 
   static HttpClientConnection of(HttpConnection connection) {
-    return requireNonNull(
-        ((HttpServerConnection) connection)
-            .channelHandlerContext()
-            .pipeline()
-            .get(HttpClientConnection.class));
+    return requireNonNull(VertxInternals.pipeline(connection).get(HttpClientConnection.class));
   }
 
   // ---- the TCP connection

@@ -9,6 +9,7 @@ import io.hydrion.config.ApplyHook;
 import io.hydrion.config.value.Transport;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LoopWorkers;
+import io.hydrion.server.vertx.AcceptTransport;
 import io.hydrion.util.io.ListenAddress;
 import io.hydrion.util.io.OsErrors;
 import io.netty.channel.Channel;

@@ -4,13 +4,12 @@ import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.RespReader;
+import io.hydrion.server.vertx.VertxInternals;
 import io.hydrion.util.Bytes;
 import io.netty.buffer.ByteBuf;
-import io.netty.buffer.Unpooled;
 import io.vertx.core.Future;
 import io.vertx.core.Handler;
 import io.vertx.core.buffer.Buffer;
-import io.vertx.core.internal.buffer.BufferInternal;
 import io.vertx.ext.web.handler.HttpException;
 import java.io.OutputStream;
 import java.lang.ref.WeakReference;
@@ -81,7 +80,7 @@ public final class OutputBuffer {
   }
 
   public Buffer toBuffer() {
-    return BufferInternal.buffer(Unpooled.wrappedBuffer(bytes, 0, length));
+    return VertxInternals.wrap(bytes, 0, length);
   }
 
   /** Returns an output stream that appends to this buffer. */

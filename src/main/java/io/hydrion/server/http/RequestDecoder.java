@@ -1,5 +1,6 @@
 package io.hydrion.server.http;
 
+import io.hydrion.server.vertx.Http1Decoder;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.http.HttpContent;
@@ -9,7 +10,6 @@ import io.netty.handler.codec.http.LastHttpContent;
 import io.netty.handler.codec.http.TooLongHttpHeaderException;
 import io.netty.util.AsciiString;
 import io.vertx.core.http.HttpServerOptions;
-import io.vertx.core.http.impl.VertxHttpRequestDecoder;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * Vert.x's HTTP/1 decoder, with a limit on the number of headers. Tracks the memory of requests
  * that are incomplete or queued in a pipeline. Confined to its event loop.
  */
-final class RequestDecoder extends VertxHttpRequestDecoder {
+final class RequestDecoder extends Http1Decoder {
   /**
    * The maximum number of headers per request. A four-byte header takes thirty times its size on
    * the heap.

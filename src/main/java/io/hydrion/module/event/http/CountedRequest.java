@@ -7,15 +7,14 @@ import io.hydrion.module.event.proto.EventMessages;
 import io.hydrion.server.http.BodySink;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.OutputBuffer;
+import io.hydrion.server.vertx.ForwardingRequest;
+import io.hydrion.server.vertx.VertxInternals;
 import io.hydrion.util.ThreadConfinement;
 import io.netty.buffer.ByteBuf;
 import io.netty.handler.codec.http2.Http2Error;
 import io.vertx.core.Handler;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerRequest;
-import io.vertx.core.internal.buffer.BufferInternal;
-import io.vertx.core.internal.http.HttpServerRequestInternal;
-import io.vertx.core.internal.http.HttpServerRequestWrapper;
 import io.vertx.ext.web.handler.HttpException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
@@ -26,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * The request of a gRPC call. It collects each message in a pooled buffer, which counts as the
  * client's memory, and shows Vert.x only whole ones. Belongs to an event loop.
  */
-final class CountedRequest extends HttpServerRequestWrapper implements BodySink {
+final class CountedRequest extends ForwardingRequest implements BodySink {
   /**
    * The maximum size of a gRPC reflection request. It also covers the memory of the single
    * response.
@@ -63,7 +62,7 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
   private boolean isRefused;
 
   CountedRequest(Exchange exchange, boolean isReflection) {
-    super((HttpServerRequestInternal) exchange.request());
+    super(exchange.request());
     this.exchange = exchange;
     this.isReflection = isReflection;
   }
@@ -71,7 +70,7 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
   @Override
   public HttpServerRequest handler(@Nullable Handler<Buffer> handler) {
     decoder = handler;
-    delegate.handler(chunk -> take(((BufferInternal) chunk).getByteBuf()));
+    super.handler(chunk -> take(VertxInternals.unwrap(chunk)));
     return this;
   }
 
@@ -81,7 +80,7 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
    */
   @Override
   public HttpServerRequest endHandler(@Nullable Handler<Void> handler) {
-    delegate.endHandler(
+    super.endHandler(
         handler == null
             ? null
             : end -> {
@@ -116,7 +115,7 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
     assert confinement.holds();
     boolean isNext = offset == arrivedBytes && !isPaused;
     if (isNext) {
-      context().dispatch(chunk.slice(), this::take);
+      VertxInternals.dispatch(this, chunk.slice(), this::take);
     }
     return isNext;
   }

@@ -6,21 +6,17 @@ import com.google.protobuf.MessageLite;
 import com.google.protobuf.UnsafeByteOperations;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.OutputBuffer;
+import io.hydrion.server.vertx.VertxInternals;
 import io.hydrion.util.ThreadConfinement;
-import io.netty.buffer.Unpooled;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
-import io.vertx.core.internal.buffer.BufferInternal;
 import io.vertx.ext.web.handler.HttpException;
 import io.vertx.grpc.common.GrpcMessage;
 import io.vertx.grpc.common.GrpcStatus;
-import io.vertx.grpc.common.impl.GrpcReadStreamBase;
 import io.vertx.grpc.server.GrpcServerRequest;
 import io.vertx.grpc.server.GrpcServerResponse;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.lang.invoke.MethodHandles;
-import java.lang.invoke.VarHandle;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -39,12 +35,6 @@ final class GrpcCall {
   interface Receiver {
     void take(ByteString message) throws IOException;
   }
-
-  /**
-   * A handle for clearing Vert.x's reference to the last message, which would otherwise stay in
-   * memory, unaccounted, while the call is open.
-   */
-  private static final VarHandle LAST_MESSAGE = lastMessage();
 
   final Exchange exchange;
   private final CountedRequest input;
@@ -94,15 +84,6 @@ final class GrpcCall {
     request.invalidMessageHandler(invalid -> failAsTooLong());
   }
 
-  private static VarHandle lastMessage() {
-    try {
-      return MethodHandles.privateLookupIn(GrpcReadStreamBase.class, MethodHandles.lookup())
-          .findVarHandle(GrpcReadStreamBase.class, "last", GrpcMessage.class);
-    } catch (ReflectiveOperationException e) {
-      throw new LinkageError("another version of Vert.x", e);
-    }
-  }
-
   boolean isOver() {
     return isOver;
   }
@@ -145,7 +126,7 @@ final class GrpcCall {
   private void arrived(GrpcMessage message) {
     assert confinement.holds();
     only = null;
-    LAST_MESSAGE.set(request, (GrpcMessage) null);
+    VertxInternals.forgetLastMessage(request);
     if (isOver || (waiting.isEmpty() && !isCompressed(message))) {
       deliver(message);
     } else {
@@ -200,7 +181,7 @@ final class GrpcCall {
       // copy itself.
       exchange.reserve(length).close();
       ByteString bytes =
-          UnsafeByteOperations.unsafeWrap(((BufferInternal) payload).getByteBuf().nioBuffer());
+          UnsafeByteOperations.unsafeWrap(VertxInternals.unwrap(payload).nioBuffer());
       receiver.take(isCompressed ? GzipMessage.decompress(bytes, (int) length) : bytes);
     } catch (IOException e) {
       fail(
@@ -230,11 +211,9 @@ final class GrpcCall {
   /** Sends a message; succeeds when it has been sent. */
   Future<Void> write(byte[] message) {
     hasSentHeaders = true;
-    return isOver ? Future.failedFuture("the call has ended") : response.write(wrap(message));
-  }
-
-  private static Buffer wrap(byte[] message) {
-    return BufferInternal.buffer(Unpooled.wrappedBuffer(message));
+    return isOver
+        ? Future.failedFuture("the call has ended")
+        : response.write(VertxInternals.wrap(message));
   }
 
   /** Encodes messages with their prefixes. Vert.x would copy each to add its prefix. */
@@ -274,7 +253,7 @@ final class GrpcCall {
   void end(byte[] lastMessage) {
     if (!isOver) {
       isOver = true;
-      exchange.send(wrap(lastMessage), response::end);
+      exchange.send(VertxInternals.wrap(lastMessage), response::end);
     }
   }
 

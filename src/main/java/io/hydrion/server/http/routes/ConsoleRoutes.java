@@ -5,10 +5,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.hydrion.server.http.HttpAuthenticator;
 import io.hydrion.server.http.HttpClientConnection;
 import io.hydrion.server.http.Routes;
-import io.netty.buffer.Unpooled;
+import io.hydrion.server.vertx.VertxInternals;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerResponse;
-import io.vertx.core.internal.buffer.BufferInternal;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
@@ -103,7 +102,7 @@ public final class ConsoleRoutes implements Routes {
     if (content.tag.equals(context.request().getHeader("if-none-match"))) {
       response.setStatusCode(304).end();
     } else {
-      response.end(BufferInternal.buffer(Unpooled.wrappedBuffer(content.bytes)));
+      response.end(VertxInternals.wrap(content.bytes));
     }
   }
 

@@ -4,9 +4,8 @@ import io.hydrion.server.Backend;
 import io.hydrion.server.http.HttpErrors;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.http.Routes;
-import io.netty.buffer.Unpooled;
+import io.hydrion.server.vertx.VertxInternals;
 import io.vertx.core.http.HttpMethod;
-import io.vertx.core.internal.buffer.BufferInternal;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.io.IOException;
@@ -55,10 +54,7 @@ public final class StatusRoutes implements Routes {
 
   private static void respond(RoutingContext context, String resource, String type) {
     byte[] page = PAGES.computeIfAbsent(resource, StatusRoutes::read);
-    context
-        .response()
-        .putHeader("content-type", type)
-        .end(BufferInternal.buffer(Unpooled.wrappedBuffer(page)));
+    context.response().putHeader("content-type", type).end(VertxInternals.wrap(page));
   }
 
   private static byte[] read(String resource) {

@@ -1,4 +1,4 @@
-package io.hydrion.server.http;
+package io.hydrion.server.vertx;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
@@ -16,7 +16,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Works around the places where an HTTP/2 client can make Vert.x 5.0 throw or log an error. */
-final class Http2Faults {
+public final class Http2Faults {
   private static final Logger LOG = LoggerFactory.getLogger(Http2Faults.class);
 
   private Http2Faults() {}
@@ -25,7 +25,7 @@ final class Http2Faults {
    * Makes HTTP/2 protocol errors be logged at debug level only, since the client is notified of
    * them. Uses reflection because Vert.x exposes the connection only after a valid first frame.
    */
-  static void afterPreface(Http2ConnectionHandler handler) {
+  public static void afterPreface(Http2ConnectionHandler handler) {
     try {
       Field connection = handler.getClass().getDeclaredField("connection");
       connection.setAccessible(true);
@@ -39,7 +39,7 @@ final class Http2Faults {
     LOG.debug("An HTTP/2 connection has failed: {}", cause.toString());
   }
 
-  static void connected(Http2ConnectionHandler handler) {
+  public static void connected(Http2ConnectionHandler handler) {
     Http2Connection.Listener vertx = (Http2Connection.Listener) handler;
     handler.connection().removeListener(vertx);
     handler.connection().addListener(new Closings(vertx));

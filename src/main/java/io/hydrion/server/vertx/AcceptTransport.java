@@ -1,4 +1,4 @@
-package io.hydrion.server.http;
+package io.hydrion.server.vertx;
 
 import static java.util.Objects.requireNonNull;
 
@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * A Vert.x transport that installs our handler first on every connection: Vert.x itself exposes a
  * connection only after its first request, and slow clients never get that far.
  */
-final class AcceptTransport implements Transport {
+public final class AcceptTransport implements Transport {
   private final io.vertx.core.spi.transport.Transport implementation;
 
   /**
@@ -36,7 +36,7 @@ final class AcceptTransport implements Transport {
   /**
    * @param first creates the first handler of each connection
    */
-  AcceptTransport(
+  public AcceptTransport(
       boolean usesEpoll, AcceptBackpressure backpressure, Supplier<ChannelHandler> first) {
     Acceptor acceptor = new Acceptor(backpressure, first);
     implementation =
