@@ -343,7 +343,9 @@ class EmbeddingTest {
       switch (how) {
         case "close" -> server.close();
         case "requestStop" -> server.requestStop(Set.of());
-        default -> catchThrowable(() -> server.client().call(how));
+        default -> {
+          var unused = catchThrowable(() -> server.client().call(how)); // SHUTDOWN sends no reply
+        }
       }
       List<Runnable> writes =
           List.of(
