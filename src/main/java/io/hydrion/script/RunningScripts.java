@@ -324,12 +324,16 @@ final class RunningScripts {
     }
   }
 
-  /** Waits for the currently running scripts to end, for at most about {@code millis} ms. */
+  /**
+   * Waits for the currently running scripts to end, for at most about {@code millis} ms. A script
+   * that has ended by then no longer makes the server BUSY.
+   */
   void awaitEnd(long millis) {
     List<ScriptRun> runs = running();
     for (long i = 0; i < millis && runs.stream().anyMatch(RunningScripts::isRunning); i++) {
       LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1));
     }
+    findSlow(); // the script's own thread may not have come to this yet
   }
 
   /** Kills all scripts. Those that have performed writes get a short grace period first. */
