@@ -884,7 +884,7 @@ public final class ColdKeys {
    * false. A record is valid only during the call. Needs no lock.
    *
    * @param slots the slots to visit, or null for all
-   * @param skipsDamage whether to skip unreadable entries, along with some adjacent keys
+   * @param skipsDamage whether to skip unreadable entries instead of failing
    */
   public void forEach(
       DiskTier.View snapshot,
@@ -896,30 +896,33 @@ public final class ColdKeys {
     // slot.
     long[] place = {shard.firstSlot() * TierKey.ORDERS};
     long end = place[0] + shard.slots() * TierKey.ORDERS;
+    Predicate<Entry> visit =
+        stub -> {
+          place[0] = TierKey.place(stub.slot, stub.hash) + 1;
+          open(snapshot, stub, (in, record) -> goesOn[0] = visitor.test(in, record));
+          return goesOn[0];
+        };
     for (long leap = 1; place[0] < end && goesOn[0]; ) {
       long from = place[0];
       int slot = (int) (from / TierKey.ORDERS);
       long until = slots == null ? end : (slot + 1) * TierKey.ORDERS;
       try {
         if (slots == null || slots.get(slot)) {
-          scan(
-              snapshot,
-              TierKey.start(id, 0, from),
-              TierKey.start(id, 0, until),
-              stub -> {
-                place[0] = TierKey.place(stub.slot, stub.hash);
-                open(snapshot, stub, (in, record) -> goesOn[0] = visitor.test(in, record));
-                return goesOn[0];
-              });
+          scan(snapshot, TierKey.start(id, 0, from), TierKey.start(id, 0, until), visit);
         }
-        place[0] = until;
       } catch (TierException e) {
         if (!skipsDamage) {
           throw e;
         }
+        // The end of the damage is unknown, so ever longer ranges are read key by key.
         leap = place[0] == from ? 2 * leap : 1;
-        place[0] += leap;
+        until = Math.min(until, place[0] + leap);
+        snapshot.salvage(
+            TierKey.start(id, 0, place[0]),
+            TierKey.start(id, 0, until),
+            (key, stored) -> visit.test(parse(new TierKey(key), stored)));
       }
+      place[0] = until;
     }
   }
 

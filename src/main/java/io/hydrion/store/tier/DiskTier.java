@@ -40,6 +40,7 @@ public final class DiskTier {
   private static final Logger LOG = LoggerFactory.getLogger(DiskTier.class);
 
   private static final int SCAN_BATCH = 32;
+  private static final int SALVAGE_BATCH = 1024;
   private static final int TOMBSTONE_BYTES = 96;
   private static final int BYTES_PER_CHECK = 256 * 1024;
 
@@ -170,6 +171,31 @@ public final class DiskTier {
         }
       } catch (IOException e) {
         throw readFailure(e);
+      }
+    }
+
+    /**
+     * Like {@link #scan}, for a range where that has failed. It skips the entries that cannot be
+     * read, and those for which the visitor throws a {@link TierException}.
+     */
+    public void salvage(byte[] from, byte[] below, BiPredicate<byte[], byte[]> visitor) {
+      try {
+        List<byte[]> keys = reader.salvageKeys(from, below, SALVAGE_BATCH);
+        while (!keys.isEmpty() && keys.stream().allMatch(key -> visitIfIntact(key, visitor))) {
+          byte[] last = keys.getLast();
+          keys = reader.salvageKeys(Arrays.copyOf(last, last.length + 1), below, SALVAGE_BATCH);
+        }
+      } catch (IOException e) {
+        throw readFailure(e);
+      }
+    }
+
+    private boolean visitIfIntact(byte[] key, BiPredicate<byte[], byte[]> visitor) {
+      try {
+        byte[] value = get(key);
+        return value == null || visitor.test(key, value);
+      } catch (TierException damaged) {
+        return true;
       }
     }
 

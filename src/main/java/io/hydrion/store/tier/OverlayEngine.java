@@ -7,7 +7,9 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.NavigableSet;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -61,6 +63,14 @@ final class OverlayEngine implements StorageEngine {
         next = until;
       }
       return found;
+    }
+
+    @Override
+    public List<byte[]> salvageKeys(byte[] from, byte[] end, int limit) throws IOException {
+      NavigableSet<byte[]> keys = new TreeSet<>(Arrays::compareUnsigned);
+      keys.addAll(above.salvageKeys(from, end, limit));
+      keys.addAll(below.salvageKeys(from, end, limit));
+      return keys.stream().limit(limit).toList();
     }
 
     @Override

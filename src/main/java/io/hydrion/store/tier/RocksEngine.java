@@ -1,5 +1,6 @@
 package io.hydrion.store.tier;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.hydrion.util.NativeLibraries;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.ProcessStats;
@@ -7,9 +8,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.StampedLock;
 import org.jspecify.annotations.Nullable;
@@ -21,14 +25,18 @@ import org.rocksdb.FlushOptions;
 import org.rocksdb.IndexType;
 import org.rocksdb.InfoLogLevel;
 import org.rocksdb.LRUCache;
+import org.rocksdb.LiveFileMetaData;
 import org.rocksdb.MutableColumnFamilyOptions;
 import org.rocksdb.NativeLibraryLoader;
 import org.rocksdb.Options;
 import org.rocksdb.ReadOptions;
+import org.rocksdb.ReadTier;
 import org.rocksdb.RocksDB;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.RocksIterator;
 import org.rocksdb.Slice;
+import org.rocksdb.SstFileReader;
+import org.rocksdb.SstFileReaderIterator;
 import org.rocksdb.Status;
 import org.rocksdb.WriteOptions;
 
@@ -228,6 +236,41 @@ final class RocksEngine implements StorageEngine {
           });
     }
 
+    /**
+     * Reads each file by itself. An iterator over all of them fails wherever one of them is
+     * damaged, and one block of a small file spans many blocks of the others.
+     */
+    @Override
+    public List<byte[]> salvageKeys(byte[] from, byte[] below, int limit) throws IOException {
+      NavigableSet<byte[]> keys = new TreeSet<>(Arrays::compareUnsigned);
+      run(
+          () -> {
+            db.disableFileDeletions();
+            try (Slice start = new Slice(from);
+                Slice end = new Slice(below);
+                ReadOptions range =
+                    new ReadOptions().setIterateLowerBound(start).setIterateUpperBound(end);
+                ReadOptions inMemory =
+                    new ReadOptions()
+                        .setSnapshot(moment)
+                        .setIterateUpperBound(end)
+                        .setReadTier(ReadTier.MEMTABLE_TIER);
+                RocksIterator unflushed = db.newIterator(inMemory)) {
+              for (unflushed.seek(from);
+                  unflushed.isValid() && keys.size() < limit;
+                  unflushed.next()) {
+                keys.add(unflushed.key());
+              }
+              for (LiveFileMetaData file : db.getLiveFilesMetaData()) {
+                addKeysOfFile(file.path() + file.fileName(), range, limit, keys);
+              }
+            } finally {
+              db.enableFileDeletions();
+            }
+          });
+      return List.copyOf(keys);
+    }
+
     @Override
     public void close() {
       long stamp = inUse.readLock();
@@ -244,6 +287,33 @@ final class RocksEngine implements StorageEngine {
         db.releaseSnapshot(moment);
       }
     }
+  }
+
+  /** Adds the keys before and after a file's damage to a set that keeps the lowest keys. */
+  private void addKeysOfFile(String path, ReadOptions range, int limit, NavigableSet<byte[]> keys) {
+    try (SstFileReader file = new SstFileReader(options)) {
+      file.open(path);
+      try (SstFileReaderIterator at = file.newIterator(range)) {
+        for (at.seekToFirst(); at.isValid(); at.next()) {
+          if (!addIfAmongLowest(at.key(), limit, keys)) {
+            return;
+          }
+        }
+      }
+      try (SstFileReaderIterator at = file.newIterator(range)) {
+        for (at.seekToLast(); at.isValid(); at.prev()) {
+          addIfAmongLowest(at.key(), limit, keys);
+        }
+      }
+    } catch (RocksDBException damaged) {
+      // The file's index is damaged, so none of its keys can be read.
+    }
+  }
+
+  @CanIgnoreReturnValue
+  private static boolean addIfAmongLowest(byte[] key, int limit, NavigableSet<byte[]> keys) {
+    keys.add(key);
+    return keys.size() <= limit || !Arrays.equals(keys.pollLast(), key);
   }
 
   @Override

@@ -56,6 +56,16 @@ public interface StorageEngine extends Closeable {
      * any of them is damaged.
      */
     List<Map.Entry<byte[], byte[]>> scan(byte[] from, byte[] below, int limit) throws IOException;
+
+    /**
+     * Lists the keys that can still be found in a range where {@link #scan} has failed, so that
+     * {@link #get} can try each of them. The list may include deleted keys.
+     *
+     * @return the first {@code limit} such keys in {@code [from, below)}, in order
+     */
+    default List<byte[]> salvageKeys(byte[] from, byte[] below, int limit) throws IOException {
+      return List.of();
+    }
   }
 
   /** A point-in-time view of the storage engine's entries. */

@@ -75,6 +75,11 @@ public final class FaultyEngine implements StorageEngine {
     }
 
     @Override
+    public List<byte[]> salvageKeys(byte[] from, byte[] below, int limit) throws IOException {
+      return reader.salvageKeys(from, below, limit);
+    }
+
+    @Override
     public void close() {
       ((Snapshot) reader).close();
     }

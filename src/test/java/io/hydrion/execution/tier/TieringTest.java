@@ -634,6 +634,46 @@ class TieringTest extends StoreServers {
         .allMatch(i -> run(reader, "EXISTS key-" + i).equals(0L));
   }
 
+  /** One block of a small file covers the same range of keys as many blocks of a large one. */
+  @Test
+  @Integration
+  void damagedSmallFile_costsNoKeysOfOtherFiles() throws IOException {
+    String[] directives = {"save 3600 1", "tier-memory 4mb"};
+    Hydrion server = startWith("", directives);
+    HydrionClient client = fill(server, "");
+    check(client, "DISK.PURGE", "OK");
+    for (int i = 0; i < 600; i++) {
+      check(client, "SET later-" + i + " " + value(i), "OK");
+    }
+    server.close();
+    server = startWith("", directives);
+    HydrionClient reader = in(server, "s");
+    for (int pass = 0; pass < 3; pass++) {
+      checkAll(reader, 0); // evicts the small file from the block cache
+    }
+    int damaged;
+    try (Stream<Path> files = Files.list(directory.resolve("a/tier/data"));
+        RandomAccessFile table =
+            new RandomAccessFile(
+                files
+                    .filter(file -> file.toString().endsWith(".sst"))
+                    .min(comparingLong(file -> file.toFile().length()))
+                    .orElseThrow()
+                    .toFile(),
+                "rw")) {
+      damaged = (int) table.length() / 2;
+      table.write(new byte[damaged]);
+    }
+    assertThat(run(reader, "SAVE")).asString().startsWith("-ERR");
+    check(reader, "CONFIG SET tier-skip-damaged yes", "OK");
+    assertThat(server.requestStop(Set.of(ShutdownOption.SAVE))).isTrue();
+    server.close();
+
+    HydrionClient repaired = in(startWith(""), "s");
+    long lost = KEYS + 600 - (Long) run(repaired, "DBSIZE");
+    assertThat(lost).isBetween(1L, damaged / 1000L + 5);
+  }
+
   @Test
   @Integration
   void damagedFile_doesNotKeepOtherKeysFromExpiring() throws IOException {
