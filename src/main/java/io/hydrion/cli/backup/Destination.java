@@ -93,9 +93,13 @@ final class Destination {
   }
 
   CommandRouter newRouter(CommandRouter.Handler<NodeClient> onConnect) {
+    return newRouter(map, onConnect);
+  }
+
+  CommandRouter newRouter(ShardMap nodes, CommandRouter.Handler<NodeClient> onConnect) {
     return new CommandRouter(
         deployment,
-        map,
+        nodes,
         client -> {
           // Ask the target for the higher memory and request size limits of a restore. If it
           // refuses, its normal limits apply.

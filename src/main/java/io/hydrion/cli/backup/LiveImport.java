@@ -301,7 +301,7 @@ public final class LiveImport implements Closeable {
           }
         };
     try (CommandRouter from = new CommandRouter(source, source.map().requireServed());
-        CommandRouter to = new CommandRouter(target, target.map().requireServed())) {
+        CommandRouter to = destination.newRouter(target.map().requireServed(), client -> {})) {
       Verification verification = new Verification(from, to, unchanged, progress);
       long differences = verification.run();
       unchanged.run();

@@ -7,6 +7,7 @@ import io.hydrion.module.json.JsonKind;
 import io.hydrion.module.json.service.JsonValue;
 import io.hydrion.module.timeseries.SampleView;
 import io.hydrion.module.timeseries.TimeSeries;
+import io.hydrion.module.vectorset.VectorSetValue;
 import io.hydrion.persistence.rdb.RdbReader;
 import io.hydrion.persistence.rdb.ValueSink;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
@@ -15,6 +16,7 @@ import io.hydrion.store.object.ModuleInput;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 
 /**
@@ -85,6 +87,10 @@ final class ValueDigest implements ValueSink {
         addJson(0, ((JsonValue) JsonValue.TYPE.loader().load(saved, Long.MAX_VALUE)).document());
       } else if (saved.moduleName().equals(TimeSeries.TYPE.moduleName())) {
         addSeries((TimeSeries) TimeSeries.TYPE.loader().load(saved, Long.MAX_VALUE));
+      } else if (saved.moduleName().equals(VectorSetValue.TYPE.moduleName())) {
+        ByteArrayOutputStream content = new ByteArrayOutputStream();
+        VectorSetValue.TYPE.loader().load(saved, Long.MAX_VALUE).digest(content);
+        add('v', SeededHash.of(content.toByteArray()));
       }
     } catch (IOException e) {
       throw new RdbFormatException(String.valueOf(e.getMessage()));

@@ -11,7 +11,10 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.IntStream;
 
-/** Compares all keys, expiry times and functions of two deployments. Belongs to one thread. */
+/**
+ * Compares all keys, expiry times and functions of two deployments, and copies the vector sets that
+ * differ. Belongs to one thread.
+ */
 final class Verification {
   /**
    * Keys that expire within this time are treated as already expired, because source and target are
@@ -93,6 +96,9 @@ final class Verification {
       if (round > 0) {
         catchUp.run();
       }
+      if (round == ROUNDS - 1) {
+        copyVectorSets(database, different);
+      }
       long horizon = progress.clock().millis() + HORIZON_MILLIS;
       long[] expected = digests(source, database, different, horizon);
       long[] found = digests(target, database, different, horizon);
@@ -106,6 +112,25 @@ final class Verification {
       differs(
           "the key " + Printable.abbreviate(Bytes.string(key), 200) + " in database " + database);
     }
+  }
+
+  /**
+   * Copies those of the keys that are vector sets from the source again. Redis does not propagate a
+   * VADD that changes an existing element, so its replication stream cannot make them equal.
+   */
+  private void copyVectorSets(int database, List<byte[]> keys) throws IOException {
+    for (byte[] key : keys) {
+      int slot = ShardMap.slot(key);
+      NodeClient node = source.client(source.map().owner(slot));
+      node.select(database);
+      if (NodeClient.text(node.call("TYPE", key)).equals("vectorset")
+          && node.call("PEXPIRETIME", key) instanceof Long expiry
+          && node.call("DUMP", key) instanceof byte[] dump) {
+        target.write(
+            database, slot, "RESTORE", key, Math.max(0, expiry), dump, "ABSTTL", "REPLACE");
+      }
+    }
+    target.flush();
   }
 
   /** A hash of each key's value and expiry time; 0 for one that is gone. */

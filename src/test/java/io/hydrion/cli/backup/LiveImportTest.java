@@ -207,6 +207,25 @@ class LiveImportTest extends Deployments {
     assertThat(call(target, "XLEN log")).isEqualTo("2");
   }
 
+  /** Redis does not propagate a VADD that changes an existing element. */
+  @Test
+  @Integration
+  void vectorsThatRedisHasUpdated_areCopiedAgain() throws Exception {
+    int source = real(Program.REDIS_SERVER, false);
+    run(source, "VADD early VALUES 2 1 0 a", "PEXPIREAT early 9999999999999");
+    Hydrion target = server();
+    Running running = follow(deployment(source), target);
+    run(
+        source,
+        "VADD early VALUES 2 0 1 a",
+        "VADD late VALUES 2 1 0 a",
+        "VADD late VALUES 2 1 0 a SETATTR 7");
+    running.finish();
+    assertThat(call(target, "VEMB early a")).isEqualTo("[0, 1]");
+    assertThat(call(target, "PEXPIRETIME early")).isEqualTo("9999999999999");
+    assertThat(call(target, "VGETATTR late a")).isEqualTo("7");
+  }
+
   /**
    * Each line ends with a write that a primary may propagate, although a client may not send it.
    */
