@@ -145,6 +145,7 @@ public final class Backup {
       throws IOException {
     for (NodeClient sync : syncs) {
       sync.call("REPLCONF", "rdb-only", "1", "capa", "eof", "capa", "events");
+      sync.attempt("REPLCONF", "version", SnapshotTransfer.VALKEY_VERSION);
     }
     List<String> before = epochs(control);
     for (NodeClient sync : syncs) {

@@ -226,6 +226,17 @@ class LiveImportTest extends Deployments {
     assertThat(call(target, "VGETATTR late a")).isEqualTo("7");
   }
 
+  @Test
+  @Integration
+  void valkeyWithFieldsThatExpire_canBeBackedUp() throws Exception {
+    int source = real(Program.VALKEY_SERVER, false);
+    run(source, "HSETEX h PXAT 9999999999999 FIELDS 1 f v");
+    assertSucceeds(backup(source));
+    Hydrion target = server();
+    assertSucceeds(restore(target.port()));
+    assertThat(call(target, "HPEXPIRETIME h FIELDS 1 f")).isEqualTo("[9999999999999]");
+  }
+
   /**
    * Each line ends with a write that a primary may propagate, although a client may not send it.
    */
