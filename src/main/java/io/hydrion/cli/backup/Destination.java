@@ -36,6 +36,10 @@ final class Destination {
   private static final Pattern LIBRARY_NAME = Pattern.compile("(?i)name=[\"']?(\\w+)");
 
   final TargetStores stores;
+
+  /** The databases that have been sent a search index, a dictionary or a view. */
+  final Set<Integer> defined = ConcurrentHashMap.newKeySet();
+
   private final Deployment deployment;
   private final ShardMap map;
   private final Progress progress;
@@ -219,14 +223,19 @@ final class Destination {
    */
   void define(CommandRouter router, CatalogEntry entry) throws IOException {
     if (definitions.add(entry.id())) {
-      // Sending the definition to one primary is enough, because a cluster shares it with all
-      // nodes.
-      NodeClient client = router.primaries().getFirst();
-      client.select(entry.database());
       for (List<String> words : entry.commands()) {
-        client.call(words.stream().map(Bytes::of).toArray());
+        define(router, entry.database(), words.stream().map(Bytes::of).toArray());
       }
     }
+  }
+
+  /** Runs a command that changes a search index, a dictionary or a view. */
+  void define(CommandRouter router, int database, Object[] words) throws IOException {
+    defined.add(database);
+    // One primary is enough, because a cluster shares its definitions with all nodes.
+    NodeClient client = router.primaries().getFirst();
+    client.select(database);
+    client.call(words);
   }
 
   static String libraryName(byte[] code) {

@@ -80,6 +80,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
   private String replicationId = "?";
   private int database;
   private boolean isAsked;
+  private boolean isOfCluster;
 
   /** The source primary's named stores as of the current replication offset, by database number. */
   private final Map<Integer, StoreDefinition> stores = new HashMap<>();
@@ -162,7 +163,9 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     if (isClosed) {
       primary.close();
     }
-    ShardMap.of(primary, node.host(), node.port()).requireOwn(node);
+    ShardMap map = ShardMap.of(primary, node.host(), node.port());
+    map.requireOwn(node);
+    isOfCluster = map.isCluster();
     primary.call("REPLCONF", "capa", "eof", "capa", "psync2");
     primary.attempt("REPLCONF", "version", SnapshotTransfer.VALKEY_VERSION);
     primary.send("PSYNC", replicationId, offset < 0 ? -1 : offset + 1);
@@ -328,9 +331,11 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
             write(words[i], "JSON.SET", words[i], words[i + 1], words[i + 2]);
           }
         }
+        case "table.applyview" -> define(name, words);
+        // Use the idempotent form, because every primary of a cluster propagates the same change.
         case String other
             when other.contains("ft.") && IndexCommands.idempotentName(other) != null ->
-            changeIndexes(words);
+            define(requireNonNull(IndexCommands.idempotentName(other)), words);
         // Skip FT._RESTOREIFNX, which only copies an index that another source primary already has.
         case "ft._restoreifnx", "_ft._restoreifnx" -> {}
         case "ts.madd" -> {
@@ -346,20 +351,11 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     }
   }
 
-  /**
-   * Replays a search index command in its idempotent form, because every primary of a source
-   * cluster propagates the same change.
-   */
-  private void changeIndexes(byte[][] words) throws IOException {
+  /** Replays a change of a search index, a dictionary or a view under the given command name. */
+  private void define(String name, byte[][] words) throws IOException {
     if (!isDropped(database)) {
-      router.flush();
-      router.requireDatabase(database);
-      // Sending the index change to one primary is enough, because a cluster shares it with all
-      // nodes.
-      NodeClient client = router.primaries().getFirst();
-      client.select(database);
-      words[0] = Bytes.of(requireNonNull(IndexCommands.idempotentName(lowerCase(words, 0))));
-      client.call((Object[]) words);
+      words[0] = Bytes.of(name);
+      destination.define(router, database, words);
     }
   }
 
@@ -436,15 +432,23 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     if (!isAll && isDropped(database)) {
       return;
     }
+    // A flush removes the definitions too, except in a Hydrion cluster. A Redis cluster removes
+    // them from one node only.
+    if ((isOfCluster || router.map().isCluster())
+        && destination.defined.stream().anyMatch(each -> isAll || each == database)) {
+      throw new TransferException(
+          "the source has flushed a database with indexes, dictionaries or views, which an import"
+              + " from or into a cluster cannot follow");
+    }
     router.requireDatabase(isAll ? 0 : database);
-    for (int each : isAll ? router.databases() : Set.of(database)) {
-      if (hasAllSlots()) {
-        for (NodeClient client : router.primaries()) {
-          client.select(each);
-          client.call("FLUSHDB");
-        }
-        continue;
+    if (hasAllSlots()) {
+      for (NodeClient client : router.primaries()) {
+        client.select(isAll ? 0 : database);
+        client.call(isAll ? "FLUSHALL" : "FLUSHDB");
       }
+      return;
+    }
+    for (int each : isAll ? router.databases() : Set.of(database)) {
       router.scan(
           each,
           keys -> {

@@ -237,6 +237,46 @@ class LiveImportTest extends Deployments {
     assertThat(call(target, "HPEXPIRETIME h FIELDS 1 f")).isEqualTo("[9999999999999]");
   }
 
+  @Test
+  void flushAll_removesTheDefinitionsOfADatabaseWithoutKeys() throws Exception {
+    Hydrion source = server();
+    run(source.port(), "FT.CREATE i PREFIX 1 old SCHEMA t TEXT", "FT.DICTADD d word");
+    Hydrion target = server();
+    Running running = follow(deployment(source.port()), target);
+    run(source.port(), "FLUSHALL", "FT.CREATE i PREFIX 1 new SCHEMA t TEXT", "HSET new t x");
+    running.finish();
+    assertThat(call(target, "FT.SEARCH i x NOCONTENT")).isEqualTo("[1, new]");
+    assertThat(call(target, "FT.DICTDUMP d")).isEqualTo("[]");
+  }
+
+  @Integration
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "FT.CREATE i SCHEMA t TEXT; FLUSHALL",
+        "FT.DICTADD d word; FLUSHDB",
+        "TABLE.APPLYVIEW v TABLE\"t\" v n I64 t n I64; FLUSHDB"
+      })
+  void flushOfDefinitions_endsAnImportIntoACluster(String commands) throws Exception {
+    Hydrion source = server();
+    Running running = follow(deployment(source.port()), cluster(2).getFirst());
+    run(source.port(), commands.split("; ", -1));
+    running.tool.finish();
+    running.assertFailsWith("flushed a database with indexes");
+  }
+
+  @Integration
+  @Test
+  void flushOfDefinitions_endsAnImportFromACluster() throws Exception {
+    Hydrion source = cluster(2).getFirst();
+    call(source, "FT.CREATE i SCHEMA t TEXT");
+    call(source, "SET a 1");
+    Running running = follow(deployment(source.port()), server());
+    call(source, "FLUSHALL");
+    running.tool.finish();
+    running.assertFailsWith("flushed a database with indexes");
+  }
+
   /**
    * Each line ends with a write that a primary may propagate, although a client may not send it.
    */
