@@ -53,7 +53,8 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
       Set.of("multi", "exec", "publish", "spublish", "script");
 
   /** The propagated commands whose first key is their second argument. */
-  private static final Set<String> KEY_IS_SECOND = Set.of("bitop", "xgroup", "msetex", "pfdebug");
+  private static final Set<String> KEY_IS_SECOND =
+      Set.of("bitop", "xgroup", "msetex", "pfdebug", "bless");
 
   final BitSet slots;
   private final Deployment source;

@@ -277,6 +277,21 @@ class LiveImportTest extends Deployments {
     running.assertFailsWith("flushed a database with indexes");
   }
 
+  @Integration
+  @Test
+  void blessings_areFollowedFromACluster() throws Exception {
+    Hydrion source = cluster(2).getFirst();
+    Hydrion target = server();
+    Running running = follow(deployment(source.port()), target);
+    for (String key : List.of("a", "b")) {
+      call(source, "SET " + key + " 1");
+      call(source, "BLESS SET " + key + " NO-EVICT");
+    }
+    running.finish();
+    assertThat(call(target, "BLESS GET a") + call(target, "BLESS GET b"))
+        .isEqualTo("[NO-EVICT][NO-EVICT]");
+  }
+
   /**
    * Each line ends with a write that a primary may propagate, although a client may not send it.
    */
