@@ -10,6 +10,7 @@ import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.WordArguments;
 import io.hydrion.security.acl.AclLog;
+import io.hydrion.security.acl.AclRules;
 import io.hydrion.security.acl.Denial;
 import io.hydrion.security.acl.KeyPermission;
 import io.hydrion.security.acl.User;
@@ -20,6 +21,7 @@ import io.hydrion.store.Partition;
 import io.hydrion.util.Bytes;
 import java.util.List;
 import java.util.function.IntPredicate;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -303,5 +305,22 @@ public final class Authorization {
   public static IntPredicate visibleDatabases(Request request) {
     User user = request.session().auth().effectiveUser();
     return database -> user == null || user.maySee(database);
+  }
+
+  /**
+   * Remembers the permissions of a client's user, for a result that is read later. Its rows may
+   * come from any keys, so each change of a restricted user's permissions ends it.
+   *
+   * @return tests whether a client of the same user may still read the result
+   */
+  public static Predicate<Session> whileUnchanged(Session session) {
+    User user = session.auth().account();
+    AclRules earlier = user == null ? null : user.rules();
+    return reader -> {
+      User now = reader.auth().account();
+      return now == null
+          || !now.isLimited()
+          || (earlier != null && now.rules().permissions().equals(earlier.permissions()));
+    };
   }
 }

@@ -24,6 +24,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
@@ -37,6 +38,9 @@ final class Examples {
   static final String ON_CLUSTER = "# on a new cluster of two nodes\n";
 
   private static final String HOST = "127.0.0.1";
+
+  /** The random ID of a table cursor in a printed reply. */
+  private static final Pattern CURSOR = Pattern.compile("(?m)(?<=^cursor )[1-9]\\d*$");
 
   /**
    * A command's entry in the reference: a description of its reply, and the lines of its example.
@@ -134,12 +138,16 @@ final class Examples {
       throws IOException {
     StringBuilder text = new StringBuilder();
     String reply = "";
+    String cursor = "";
     for (String line : example.script()) {
       String rest = line.substring(2);
       if (line.startsWith("> ")) {
         text.append(reply).append(line).append('\n');
-        List<String> words = QuotedWords.split(rest.replace("<node-id>", otherNode));
-        reply = printed(words, session.execute(words));
+        List<String> words =
+            QuotedWords.split(rest.replace("<node-id>", otherNode).replace("<cursor>", cursor));
+        Matcher id = CURSOR.matcher(printed(words, session.execute(words)));
+        cursor = id.find() ? id.group() : cursor;
+        reply = id.replaceAll("<cursor>");
       } else {
         reply = edited(reply, rest.split(" ", 2), session);
       }

@@ -5,7 +5,9 @@ import static io.hydrion.module.table.postgres.PostgresException.UNKNOWN_CURSOR;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 
+import io.hydrion.execution.Authorization;
 import io.hydrion.execution.session.ClusterState;
+import io.hydrion.execution.session.Session;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.module.table.catalog.CatalogCall;
 import io.hydrion.module.table.catalog.CatalogType;
@@ -14,7 +16,6 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.security.acl.AclRules;
 import io.hydrion.server.BlockingConnection;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
@@ -24,6 +25,7 @@ import java.util.BitSet;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -231,7 +233,7 @@ final class SqlExecutor {
   /** Reads the pages of a cursor on the node that has run the query. */
   private final class CursorPages implements RowStream.Pages {
     private final @Nullable String key;
-    private final AclRules rulesAtStart = rules();
+    private final Predicate<Session> mayRead = Authorization.whileUnchanged(client.session());
     private long id;
     private boolean hasFailed;
 
@@ -239,17 +241,9 @@ final class SqlExecutor {
       this.key = key;
     }
 
-    private AclRules rules() {
-      return requireNonNull(client.session().auth().account()).rules();
-    }
-
-    /**
-     * The rows may come from any keys, so each change of a restricted user's permissions counts.
-     */
     @Override
     public void checkAccess() {
-      if (client.session().isLimited()
-          && !rules().permissions().equals(rulesAtStart.permissions())) {
+      if (!mayRead.test(client.session())) {
         throw new PostgresException(
             PostgresException.NO_PERMISSION,
             "the user's permissions have changed: run the query again");
@@ -269,6 +263,7 @@ final class SqlExecutor {
         throw lost();
       }
       hasFailed = true;
+      checkAccess();
       checkCancelled();
       try {
         Object reply =

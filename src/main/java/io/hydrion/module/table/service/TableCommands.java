@@ -5,6 +5,7 @@ import static io.hydrion.module.table.service.TableAccess.refusing;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 import static io.hydrion.protocol.spec.CommandFlags.ADMIN;
 
+import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.query.Cursors;
@@ -35,11 +36,10 @@ import io.hydrion.protocol.spec.KeyFinders;
 import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.SeededHash;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** TABLE.*: tables of typed columns, each a {@link TableValue}. */
@@ -81,6 +81,9 @@ public final class TableCommands {
   /** The default number of rows that TABLE.CURSOR READ returns. */
   private static final long CURSOR_ROWS = 1000;
 
+  /** The upper bound for cursor IDs, so that clients that read numbers as doubles keep them. */
+  private static final long CURSOR_ID_LIMIT = 100_000_000_000_000L;
+
   private static final int CURSORS_MAX = 1000;
   private static final long CURSOR_IDLE_MILLIS = 300_000;
 
@@ -95,7 +98,6 @@ public final class TableCommands {
   private final ViewChanges views;
   private final CacheTables cache;
   private final RunningQueries running;
-  private final AtomicLong lastCursorId = new AtomicLong();
 
   public TableCommands(TableService tables) {
     cache = new CacheTables(tables);
@@ -389,6 +391,7 @@ public final class TableCommands {
       return;
     }
     DatabaseKey owner = cursorOwner(request, keys > 0);
+    Predicate<Session> mayRead = Authorization.whileUnchanged(request.session());
     Query query = stages.newQuery(tables);
     SqlScope scope = stages.scope(tables, query);
     tables.reply(
@@ -406,7 +409,7 @@ public final class TableCommands {
             TableReplies.write(result, stages.format(), query.budget(), to);
           } else {
             read(
-                new TableCursor(owner, 0, result, stages.format(), 0, null),
+                new TableCursor(owner, mayRead, 0, result, stages.format(), 0, null),
                 stages.cursorRows(),
                 running,
                 to);
@@ -483,11 +486,13 @@ public final class TableCommands {
    * A cursor over the unread rows of a query result.
    *
    * @param owner the query's first key, or an empty one if it has none
+   * @param mayRead whether a client's permissions are still those of the query
    * @param id the cursor ID, or 0 until the cursor is first registered
    * @param reader the client with which the cursor ends, or null if any client may read on
    */
   private record TableCursor(
       DatabaseKey owner,
+      Predicate<Session> mayRead,
       long id,
       Result result,
       TableReplies.Encoding format,
@@ -502,7 +507,6 @@ public final class TableCommands {
 
   /** Replies with a cursor's next rows and its ID, which is 0 if no rows remain. */
   private void read(TableCursor cursor, long rows, RunningQuery query, RespWriter out) {
-
     out.array(2);
     long end =
         TableReplies.writePage(
@@ -515,17 +519,17 @@ public final class TableCommands {
     if (cursor.id == 0 && cursors.count(DatabaseKey.class::isInstance) >= CURSORS_MAX) {
       throw NoMemoryException.forWork(CURSORS_MAX + " cursors are open already");
     }
-    // The PostgreSQL port does not notice a failover, so it needs an ID that no other node has. Nor
-    // can it close a cursor once its client has been killed.
+    // The ID is random, because a client may not notice a restart, a failover or a move of the
+    // slot.
+    long id = cursor.id == 0 ? tables.random.nextLong(1, CURSOR_ID_LIMIT) : cursor.id;
+    // The PostgreSQL port cannot close a cursor once its client has been killed.
     boolean isForPort = cursor.format.format() == TableReplies.Format.POSTGRES;
-    long id = cursor.id;
-    if (id == 0) {
-      id = isForPort ? SeededHash.newSeed() >>> 1 | 1 : lastCursorId.incrementAndGet();
-    }
     Session reader =
         isForPort && query.session().peer() == Session.Peer.CLIENT ? query.session() : null;
     out.integer(id);
-    TableCursor rest = new TableCursor(cursor.owner, id, cursor.result, cursor.format, end, reader);
+    TableCursor rest =
+        new TableCursor(
+            cursor.owner, cursor.mayRead, id, cursor.result, cursor.format, end, reader);
     cursors.put(cursor.owner, id, rest, CURSOR_IDLE_MILLIS, query);
   }
 
@@ -555,6 +559,11 @@ public final class TableCommands {
     long rows =
         hasCount ? TableArguments.number(request, option + 1, 1, Integer.MAX_VALUE) : CURSOR_ROWS;
     Cursors.Taken<TableCursor> taken = takeCursor(request, hasKey);
+    if (!taken.cursor().mayRead.test(request.session())) {
+      taken.budget().releaseAll();
+      throw SqlState.INVALID_CURSOR_NAME.error(
+          "the user's permissions have changed: run the query again");
+    }
     tables.reply(
         request, out, taken.budget(), (query, to) -> read(taken.cursor(), rows, query, to));
   }

@@ -22,8 +22,8 @@ public final class TableService implements AutoCloseable {
   final LiveSources sources;
   final Views views;
   final CatalogChanges catalog;
+  final RandomGenerator random;
   private final Clock clock;
-  private final RandomGenerator random;
   private final int threads = Runtime.getRuntime().availableProcessors();
   private final WorkMemory work;
   private final GpuEngine gpu;

@@ -128,10 +128,11 @@ class SqlFunctionsTest extends CommandTest {
     assertThat(run("TABLE.EXPLAIN", "0", "SQL", "SELECT 1")).asString().contains("Scan");
     assertThat(run("TABLE.SQL", "0", "DROP TABLE t")).asString().contains("must be the first key");
     assertThat(run("TABLE.QUERY", "0", "DISTINCT")).asString().contains("without a table");
-    assertThat(run("TABLE.SQL", "0", "VALUES (7), (8)", "WITHCURSOR", "COUNT", "1"))
+    List<?> page = (List<?>) run("TABLE.SQL", "0", "VALUES (7), (8)", "WITHCURSOR", "COUNT", "1");
+    assertThat(page.getFirst()).asString().endsWith("[[7]]]");
+    assertThat(run("TABLE.CURSOR", "FETCH", page.getLast().toString()))
         .asString()
-        .endsWith("[[7]]], 1]");
-    assertThat(run("TABLE.CURSOR", "FETCH", "1")).asString().endsWith("[[8]]], 0]");
+        .endsWith("[[8]]], 0]");
   }
 
   @Test

@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.CommandException;
+import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
+import io.hydrion.config.Config;
 import io.hydrion.testing.CommandTest;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -169,11 +171,11 @@ class TableSqlTest extends CommandTest {
   @Test
   void reader_queries_butNotThroughTheCursorOfAnotherUser() {
     run("ACL SETUSER reader on >secret +@read ~towns".split(" "));
-    run("TABLE.SQL", "2", "towns", "sales:24", "TABLE \"sales:24\"", "WITHCURSOR", "COUNT", "1");
+    String id = openCursor(client);
     try (HydrionClient reader = server.newClient()) {
       reader.call("AUTH", "reader", "secret");
-      assertThat(run(reader, "TABLE.CURSOR", "READ", "towns", "1"))
-          .isEqualTo("-ERR there is no cursor 1 (SQLSTATE 34000)");
+      assertThat(run(reader, "TABLE.CURSOR", "READ", "towns", id))
+          .isEqualTo("-ERR there is no cursor " + id + " (SQLSTATE 34000)");
       assertThat(run(reader, "TABLE.SQL_RO", "1", "towns", "TABLE towns"))
           .isInstanceOf(List.class)
           .isEqualTo(run(reader, "TABLE.QUERY_RO", "1", "towns"));
@@ -181,7 +183,52 @@ class TableSqlTest extends CommandTest {
           .asString()
           .startsWith("-ERR syntax error");
     }
-    assertThat(run("TABLE.CURSOR", "READ", "towns", "1")).isInstanceOf(List.class);
+    assertThat(run("TABLE.CURSOR", "READ", "towns", id)).isInstanceOf(List.class);
+  }
+
+  /** Opens a cursor that belongs to the key "towns", but has the rows of another table. */
+  private static String openCursor(HydrionClient reader) {
+    String query = "TABLE \"sales:24\"";
+    Object reply =
+        run(reader, "TABLE.SQL_RO", "2", "towns", "sales:24", query, "WITHCURSOR", "COUNT", "1");
+    return ((List<?>) reply).getLast().toString();
+  }
+
+  @Test
+  void cursor_endsWhenThePermissionsOfItsUserChange() {
+    run("ACL SETUSER reader on >secret +@read ~towns ~sales:24".split(" "));
+    try (HydrionClient reader = server.newClient()) {
+      reader.call("AUTH", "reader", "secret");
+      String id = openCursor(reader);
+      run("ACL SETUSER reader >another".split(" "));
+      assertThat(run(reader, "TABLE.CURSOR", "READ", "towns", id, "COUNT", "1"))
+          .isInstanceOf(List.class);
+
+      run("ACL SETUSER reader resetkeys ~towns".split(" "));
+
+      assertThat(run(reader, "TABLE.CURSOR", "READ", "towns", id))
+          .isEqualTo(
+              "-ERR the user's permissions have changed: run the query again (SQLSTATE 34000)");
+      assertThat(run(reader, "TABLE.CURSOR", "DEL", "towns", id))
+          .asString()
+          .contains("there is no cursor");
+    }
+  }
+
+  /** A client may reach the other server after a restart, a failover or a move of the slot. */
+  @Test
+  void cursor_isNotMistakenForOneOfAnotherServer() {
+    String lost = openCursor(client);
+    try (Hydrion other = Hydrion.start(Config.builder().port(0).build())) {
+      for (String key : List.of("towns", "sales:24")) {
+        other.client().call("TABLE.CREATE", key, "SCHEMA", "1", "id", "I64");
+        other.client().call("TABLE.INSERT", key, "ROWS", "2", "8", "9");
+      }
+      openCursor(other.client());
+      assertThat(run(other.client(), "TABLE.CURSOR", "READ", "towns", lost))
+          .asString()
+          .contains("there is no cursor");
+    }
   }
 
   @Test

@@ -346,22 +346,31 @@ class TablesTest extends CommandTest {
     Object head = List.of("id");
     Object types = List.of("I64");
     Object first = list(head, types, list(list(1L), list(2L)));
-    check(list(first, 1L), query);
+    Object last = list(list(head, types, list(list(3L))), 0L);
+    String id = openCursor(first, query);
     run("DEL", "sales");
-    check("-ERR there is no cursor 1 (SQLSTATE 34000)", "TABLE.CURSOR", "READ", "other", "1");
-    check(list(list(head, types, list(list(3L))), 0L), "TABLE.CURSOR", "READ", "sales", "1");
-    check("-ERR there is no cursor 1 (SQLSTATE 34000)", "TABLE.CURSOR", "READ", "sales", "1");
+    checkNoCursor("READ", "other", id);
+    check(last, "TABLE.CURSOR", "READ", "sales", id);
+    checkNoCursor("READ", "sales", id);
     createSales();
-    check(list(first, 2L), query);
-    check(
-        list(list(head, types, list(list(3L))), 0L),
-        "TABLE.CURSOR READ sales 2 COUNT 1".split(" "));
-    check(list(first, 3L), query);
-    check("OK", "TABLE.CURSOR", "DEL", "sales", "3");
-    check("-ERR there is no cursor 3 (SQLSTATE 34000)", "TABLE.CURSOR", "DEL", "sales", "3");
-    check(list(first, 4L), query);
+    check(last, "TABLE.CURSOR", "READ", "sales", openCursor(first, query), "COUNT", "1");
+    id = openCursor(first, query);
+    check("OK", "TABLE.CURSOR", "DEL", "sales", id);
+    checkNoCursor("DEL", "sales", id);
+    id = openCursor(first, query);
     clock.advanceMillis(300_000);
-    check("-ERR there is no cursor 4 (SQLSTATE 34000)", "TABLE.CURSOR", "READ", "sales", "4");
+    checkNoCursor("READ", "sales", id);
+  }
+
+  /** Checks the first page of a query, and returns the ID of its cursor. */
+  private String openCursor(Object page, String... query) {
+    List<?> reply = (List<?>) run(query);
+    assertThat(reply.getFirst()).isEqualTo(page);
+    return reply.getLast().toString();
+  }
+
+  private void checkNoCursor(String action, String key, String id) {
+    check("-ERR there is no cursor " + id + " (SQLSTATE 34000)", "TABLE.CURSOR", action, key, id);
   }
 
   @Test
