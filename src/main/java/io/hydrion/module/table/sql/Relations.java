@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.UnaryOperator;
 import org.apache.calcite.rel.RelCollation;
 import org.apache.calcite.rel.RelCollations;
 import org.apache.calcite.rel.RelFieldCollation;
@@ -258,6 +259,17 @@ final class Relations {
           Aggregates.result(call.getAggregation(), call.getType(), ours.arguments(), value));
     }
     Plan groups = new Plan.Aggregate(input, keys, calls, used);
+    if (input instanceof Plan.Project project
+        && aggregate.getAggCallList().stream().anyMatch(call -> call.hasFilter())) {
+      // Compute the arguments inside the aggregates, where FILTER guards them against errors.
+      UnaryOperator<Expression> inline = e -> Rewriter.substitute(e, project.expressions());
+      groups =
+          new Plan.Aggregate(
+              project.input(),
+              keys.stream().map(inline).toList(),
+              calls.stream().map(call -> call.map(inline)).toList(),
+              used);
+    }
     return columns.equals(groups.columns()) ? groups : new Plan.Project(groups, columns, names);
   }
 

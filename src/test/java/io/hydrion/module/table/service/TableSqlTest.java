@@ -232,6 +232,14 @@ class TableSqlTest extends CommandTest {
   }
 
   @Test
+  void filterOfAnAggregate_guardsItsArgument() {
+    String query =
+        "SELECT SUM(14 / (price - 2)) FILTER (WHERE price <> 2), COUNT(*) FILTER (WHERE id > 1),"
+            + " COUNT(DISTINCT City::INT) FILTER (WHERE City = '1'), MAX(price) FROM \"sales:24\"";
+    assertThat(run("TABLE.SQL", "1", "sales:24", query)).asString().endsWith("[[9, 2, 0, 9]]]");
+  }
+
+  @Test
   void intoTheSource_losesNoInsertedRow() {
     try (HydrionClient other = server.newClient()) {
       CompletableFuture<?> copies =
