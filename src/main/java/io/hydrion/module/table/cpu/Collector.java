@@ -22,7 +22,7 @@ final class Collector implements Stage.Factory {
 
   /** The rows of each morsel. A chunk has about a batch, so that its arrays seldom have to grow. */
   @GuardedBy("this")
-  private final TreeMap<Integer, MorselRows> morsels = new TreeMap<>();
+  private final TreeMap<Long, MorselRows> morsels = new TreeMap<>();
 
   private static final class MorselRows {
     final List<DataChunk> chunks = new ArrayList<>();

@@ -22,6 +22,7 @@ import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.plan.Plan.Sort;
 import io.hydrion.module.table.plan.Plan.Union;
 import io.hydrion.module.table.plan.Plan.Window;
+import io.hydrion.module.table.plan.RowOrder;
 import io.hydrion.module.table.plan.SemiJoinReduction;
 import io.hydrion.module.table.plan.SortKey;
 import java.util.ArrayList;
@@ -57,10 +58,12 @@ public final class CpuEngine {
   private final Map<Object, DataChunk> drawn = new HashMap<>();
 
   private final Plan root;
+  private final boolean keepsOrder;
 
   private CpuEngine(Plan root, Query query) {
     this.root = root;
-    this.query = query;
+    keepsOrder = RowOrder.matters(root);
+    this.query = keepsOrder ? query.onOneThread() : query;
   }
 
   /**
@@ -247,7 +250,8 @@ public final class CpuEngine {
         join.rightKeys().stream().map(key -> Expressions.not(Expressions.isNull(key))).toList();
     Plan rows = new Project(new Filter(right, Expressions.and(known)), columns, names);
     DataChunk all = materialize(rows);
-    if (demand.equals(MorselScheduler.Demand.UNORDERED)
+    if (!keepsOrder
+        && demand.equals(MorselScheduler.Demand.UNORDERED)
         && PartitionedJoin.isWorthwhile(join, all)) {
       PartitionedJoin partitioned = new PartitionedJoin(join, rows, all, query, to);
       run(join.left(), partitioned, demand);

@@ -29,6 +29,7 @@ final class MorselScheduler {
   private final PipelineSource source;
   private final Stage.Factory stages;
   private final Demand demand;
+  private final long firstNumber;
 
   @GuardedBy("this")
   private int next;
@@ -47,6 +48,7 @@ final class MorselScheduler {
     this.source = source;
     this.stages = stages;
     this.demand = demand;
+    firstNumber = query.numberMorsels(source.morsels());
   }
 
   static void run(Query query, PipelineSource source, Stage.Factory stages, Demand demand) {
@@ -92,7 +94,7 @@ final class MorselScheduler {
       QueryWorker worker = new QueryWorker(query);
       Stage stage = stages.create(worker);
       for (; morsel >= 0; morsel = take()) {
-        worker.morsel = morsel;
+        worker.morsel = firstNumber + morsel;
         source.run(morsel, worker, stage);
         yieldCpu();
       }

@@ -6,6 +6,7 @@ import io.hydrion.util.time.Clock;
 import java.util.SplittableRandom;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.random.RandomGenerator;
 
 /** The threads and the budget of one query execution. Thread-safe. */
@@ -14,6 +15,7 @@ public final class Query {
   private final int threads;
   private final Budget budget;
   private final long now;
+  private final AtomicLong morsels = new AtomicLong();
   private int batchRows = Scratch.ROWS;
   private RandomGenerator seeds = () -> ThreadLocalRandom.current().nextLong();
 
@@ -31,10 +33,28 @@ public final class Query {
 
   /** Creates a query that is charged to an existing budget. */
   public Query(Executor executor, int threads, Budget budget, Clock clock) {
+    this(executor, threads, budget, clock.micros());
+  }
+
+  private Query(Executor executor, int threads, Budget budget, long now) {
     this.executor = executor;
     this.threads = threads;
     this.budget = budget;
-    this.now = clock.micros();
+    this.now = now;
+  }
+
+  /** Returns this query without its helper threads. */
+  Query onOneThread() {
+    Query alone = new Query(executor, 1, budget, now).seededBy(seeds);
+    alone.batchRows = batchRows;
+    return alone;
+  }
+
+  /**
+   * Numbers a source's morsels after those of all earlier sources, and returns the first number.
+   */
+  long numberMorsels(int count) {
+    return morsels.getAndAdd(count);
   }
 
   /** A query on the caller's thread, without limits. */

@@ -7,8 +7,8 @@ final class QueryWorker {
   final Query query;
   final Scratch scratch;
 
-  /** The index of the morsel (chunk of input) that this worker is processing. */
-  int morsel;
+  /** The query-wide number of the morsel (chunk of input) that this worker is processing. */
+  long morsel;
 
   QueryWorker(Query query) {
     this.query = query;

@@ -29,6 +29,7 @@ import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.plan.Plan.Sort;
 import io.hydrion.module.table.plan.Plan.Union;
 import io.hydrion.module.table.plan.Plan.Window;
+import io.hydrion.module.table.plan.RowOrder;
 import io.hydrion.util.time.Clock;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -209,6 +210,10 @@ public final class GpuEngine implements AutoCloseable {
     Plan start(Plan plan) {
       if (!Plan.RandomColumn.calls(plan).isEmpty()) {
         // Parts that run separately would draw different numbers for the same call.
+        return plan;
+      }
+      if (RowOrder.hasUnstableCopies(plan)) {
+        idleReason = "a subquery must have the same rows each time that it is computed";
         return plan;
       }
       if (Pipeline.isPipeline(plan)) {

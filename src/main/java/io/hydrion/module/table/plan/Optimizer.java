@@ -30,14 +30,22 @@ public final class Optimizer {
 
   private final Estimates estimates = new Estimates();
 
-  private Optimizer() {}
+  /** Whether copies must stay alike: a condition in one of them could change its join order. */
+  private final boolean keepsCopies;
+
+  private Optimizer(Plan root) {
+    keepsCopies = RowOrder.hasUnstableCopies(root);
+  }
 
   public static Plan optimize(Plan plan) {
-    return ColumnPruner.prune(new Optimizer().push(plan, List.of()));
+    return ColumnPruner.prune(new Optimizer(plan).push(plan, List.of()));
   }
 
   /** Applies conditions to a plan, pushing them as far down as possible. */
   private Plan push(Plan plan, List<Expression> conditions) {
+    if (keepsCopies && !conditions.isEmpty() && RowOrder.isUnstable(plan)) {
+      return filter(push(plan, List.of()), conditions);
+    }
     return switch (plan) {
       case Scan scan -> {
         List<Expression> all = terms(scan.filter());

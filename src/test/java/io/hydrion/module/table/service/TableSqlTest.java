@@ -8,10 +8,13 @@ import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.config.Config;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests the TABLE.SQL command from a client's point of view. {@code SqlTest} covers the semantics
@@ -237,6 +240,52 @@ class TableSqlTest extends CommandTest {
         "SELECT SUM(14 / (price - 2)) FILTER (WHERE price <> 2), COUNT(*) FILTER (WHERE id > 1),"
             + " COUNT(DISTINCT City::INT) FILTER (WHERE City = '1'), MAX(price) FROM \"sales:24\"";
     assertThat(run("TABLE.SQL", "1", "sales:24", query)).asString().endsWith("[[9, 2, 0, 9]]]");
+  }
+
+  /** The inputs have several row groups, which different threads could read. */
+  @Integration
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "SELECT COUNT(*) = 0 FROM (SELECT i, ROW_NUMBER() OVER () AS n FROM numbers) x WHERE i <>"
+            + " n",
+        "SELECT COUNT(*) = 0 FROM (SELECT i, LAG(i) OVER (PARTITION BY i % 2) AS n FROM"
+            + " (SELECT i FROM numbers ORDER BY i DESC) x) y WHERE n <> i + 2",
+        "SELECT (SELECT STRING_AGG(i::TEXT, ',') FROM (SELECT i FROM numbers ORDER BY i DESC) x)"
+            + " = (SELECT STRING_AGG(i::TEXT, ',' ORDER BY i DESC) FROM numbers)",
+        "SELECT i = 0 FROM (SELECT i FROM numbers UNION ALL SELECT 0 OFFSET 400000) x"
+      })
+  void largeInput_keepsItsOrder(String query) {
+    checkHolds(query);
+  }
+
+  /** Each query uses a subquery twice, whose rows depend on the order of its input. */
+  @Integration
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "WITH x AS (SELECT i % 97 AS k, SUM(i / 7.1::FLOAT8) AS total FROM numbers GROUP BY 1)"
+            + " SELECT COUNT(*) = 97 FROM x a JOIN x b USING (k, total)",
+        "SELECT COUNT(*) = 97 FROM (SELECT AVG(i / 7.1::FLOAT8) AS mean FROM numbers GROUP BY i %"
+            + " 97) x WHERE EXISTS (SELECT 1 FROM (VALUES (1), (2)) v (n) WHERE n < mean)",
+        "WITH x AS (SELECT i, -i AS j, ROW_NUMBER() OVER (ORDER BY i % 7) AS n FROM numbers)"
+            + " SELECT COUNT(*) = 400000 FROM x a JOIN x b ON a.n = b.n AND a.i = -b.j",
+        "SELECT COUNT(DISTINCT total) = 1 FROM (SELECT SUM(i) AS total FROM"
+            + " (SELECT i FROM numbers ORDER BY i % 7 LIMIT 30000) x GROUP BY ROLLUP (i % 7)) y",
+        "SELECT COUNT(*) = 400000 FROM numbers"
+            + " FULL JOIN (SELECT i FROM numbers ORDER BY i % 7 LIMIT 30000) x USING (i)"
+      })
+  void subquery_hasTheSameRowsWhereverItIsUsed(String query) {
+    checkHolds(query);
+  }
+
+  private void checkHolds(String query) {
+    String with = "WITH numbers AS (SELECT i FROM generate_series(1, 400000) g (i)) ";
+    check(
+        list(List.of("holds"), List.of("BOOL"), list(list(1L))),
+        "TABLE.SQL",
+        "0",
+        with + "SELECT * FROM (" + query + ") z (holds)");
   }
 
   @Test
