@@ -32,6 +32,7 @@ import java.io.IOException;
 import java.lang.reflect.Proxy;
 import java.net.InetAddress;
 import java.net.Socket;
+import java.net.SocketException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -49,6 +50,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
@@ -59,6 +61,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.Jedis;
@@ -427,9 +430,9 @@ class ReplicationGroupTest {
     primary.run("SETRANGE large 100000 x");
     wire(replica.proxyPort).send("GET large\r\n".repeat(400) + "SET done 1\r\n");
     await().atMost(AWAIT_TIMEOUT).until(() -> primary.run("EXISTS done").equals("1"));
+    assertThat(replica.run("CLIENT LIST")).doesNotContainPattern("omem=\\d{8}");
     primary.server.client().call("CONFIG", "SET", "client-output-buffer-limit", "normal 8mb 0 0");
     awaitInfo(primary, "client_output_buffer_limit_disconnections:1");
-    assertThat(replica.run("CLIENT LIST")).doesNotContainPattern("omem=\\d{8}");
   }
 
   @ParameterizedTest
@@ -871,11 +874,52 @@ class ReplicationGroupTest {
     assertThat(call(sentinel, "SENTINEL ckquorum mymaster")).startsWith("NOQUORUM");
   }
 
-  @Test
-  void proxyPort_holdsNewConnectionsDuringAFailover_butNotThoseThatHaveGivenUp()
+  @ParameterizedTest
+  @Integration
+  @CsvSource({"auto, false", "auto, true", "nio, false", "nio, true"})
+  void failover_closesAClientThatIsStillWritingItsPipeline(String transport, boolean isRelayed)
+      throws IOException {
+    form("transport " + transport);
+    primary.run("SETRANGE large 999999 x");
+    primary.run("CLIENT PAUSE 1000000 WRITE");
+    Member entry = isRelayed ? replica : primary;
+    WireClient client = wire(entry.proxyPort);
+    String pipeline =
+        "GET large\r\n".repeat(30) + ("SET k " + "x".repeat(1000) + "\r\n").repeat(50_000);
+    FutureTask<Boolean> running =
+        new FutureTask<>(
+            () -> {
+              try {
+                return client.send(pipeline).ending(60_000).closed();
+              } catch (SocketException reset) {
+                return true;
+              }
+            });
+    Thread.startVirtualThread(running);
+    awaitInfo(primary, "blocked_clients:1");
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(
+            () ->
+                TestServers.backend(entry.server).context().sessions().all().stream()
+                    .anyMatch(
+                        session ->
+                            session.output().pendingBytes() > 64 * 1024
+                                && session.buffers().queryCapacity > 64 * 1024));
+
+    change(new TopologyChange.Failed(primary.id, true));
+    change(new TopologyChange.Promote(replica.id, false, 0));
+
+    assertThat(running).succeedsWithin(AWAIT_TIMEOUT).isEqualTo(true);
+  }
+
+  @ParameterizedTest
+  @Integration
+  @ValueSource(strings = {"auto", "nio"})
+  void proxyPort_holdsNewConnectionsDuringAFailover_butNotThoseThatHaveGivenUp(String transport)
       throws IOException {
     form();
-    Member witness = new Member("cluster-witness yes");
+    Member witness = new Member("cluster-witness yes", "transport " + transport);
     WireClient earlier = wire(witness.proxyPort);
     assertThat(earlier.ask("SET a 1")).isEqualTo("+OK");
     change(new TopologyChange.Failed(primary.id, true));

@@ -330,6 +330,11 @@ public final class Session implements LogTags.Source {
             && Clock.system().monotonicMillis() - endedInputMillis >= HALF_CLOSED_MILLIS);
   }
 
+  /** Whether the client has closed its sending side. */
+  public boolean hasEndedInput() {
+    return hasEndedInput;
+  }
+
   /** Records that the client has closed its sending side. */
   public void setEndedInput() {
     if (!hasEndedInput) {

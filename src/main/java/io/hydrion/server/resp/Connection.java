@@ -78,6 +78,9 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
   /** Whether reading is suspended until the connection has moved to another event loop. */
   private boolean isMoving;
 
+  /** How many bytes the client has sent since its connection began to close. */
+  private long discardedBytes;
+
   /** Whether a read of this client is waiting in the loop's batch. */
   private boolean isBatched;
 
@@ -105,7 +108,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
     output = new ConnectionOutput(backend, loop, channel, addresses, this);
     session = output.session();
     session.limitBulkLength(backend.settings().get(PROTO_MAX_BULK_LEN));
-    input = new QueryBuffer(backend.context(), session, channel, this::readOn);
+    input = new QueryBuffer(backend.context(), session, channel, this::updateReading);
   }
 
   /** Creates a connection whose client is counted until the channel becomes inactive. */
@@ -377,6 +380,10 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
       input.fillArgument(in);
     }
     if (session.isClosing()) {
+      discardedBytes += n;
+      if (!session.isCutOff()) {
+        checkQueryBuffer();
+      }
       return;
     }
     if (in.isReadable()) {
@@ -411,7 +418,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
   }
 
   private void continueLater() {
-    channel.config().setAutoRead(false);
+    updateReading();
     loop.continueLater(this, channel.eventLoop());
   }
 
@@ -425,16 +432,21 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
     try {
       runPending();
       output.flush();
-      readOn();
+      updateReading();
       closeIfEnded();
     } catch (RuntimeException | Error e) {
       fail(e);
     }
   }
 
-  private void readOn() {
-    if (!unfinished && !ended && !stalled && !isMoving && !input.isWaiting()) {
-      channel.config().setAutoRead(!hasEnoughInput());
+  /**
+   * Pauses or resumes reading. A closing connection always reads, and discards its input: the close
+   * waits for the client to take its replies, which it may do only after it has written everything.
+   */
+  void updateReading() {
+    if (!session.hasEndedInput()) {
+      boolean isPaused = isHeldUp() || hasEnoughInput();
+      channel.config().setAutoRead(!isMoving && (!isPaused || session.isClosing()));
     }
   }
 
@@ -456,7 +468,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
   boolean stall() {
     if (!stalled && output.isCongested()) {
       stalled = true;
-      channel.config().setAutoRead(false);
+      updateReading();
     }
     return stalled;
   }
@@ -505,7 +517,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
       if (unfinished) {
         continueLater();
       } else {
-        readOn();
+        updateReading();
       }
     }
     closeIfEnded();
@@ -524,14 +536,14 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
   }
 
   private void checkQueryBuffer() {
-    if (input.receivedBytes() + session.memory().queuedBytes()
+    if (input.receivedBytes() + session.memory().queuedBytes() + discardedBytes
         > backend.settings().get(CLIENT_QUERY_BUFFER_LIMIT)) {
       LOG.warn("Closing client {} that reached max query buffer length", session.address());
       backend.context().sessions().countClosedForInput();
       session.cutOff();
       channel.close();
     } else if (hasEnoughInput()) {
-      channel.config().setAutoRead(false);
+      updateReading();
     }
   }
 
@@ -551,7 +563,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
   void moveTo(LoopContext next) {
     if (next != loop && !isMoving && loop.eventLoop.inEventLoop()) {
       isMoving = true;
-      channel.config().setAutoRead(false);
+      updateReading();
       // A scheduled task runs after the replies of the current event loop cycle have been sent.
       loop.eventLoop.schedule(() -> moveNow(next), 0, TimeUnit.NANOSECONDS);
     }
@@ -581,7 +593,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
 
   private void endMove() {
     isMoving = false;
-    readOn();
+    updateReading();
   }
 
   /** Closes the connection immediately. Must be called on the connection's event loop. */
@@ -608,7 +620,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
     }
     runPending();
     output.flush();
-    readOn();
+    updateReading();
     closeIfEnded();
   }
 

@@ -523,6 +523,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
       return;
     }
     write(Unpooled.EMPTY_BUFFER, channel.newPromise().addListener(ChannelFutureListener.CLOSE));
+    connection.updateReading();
     flush();
   }
 

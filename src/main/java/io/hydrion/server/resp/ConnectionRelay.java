@@ -48,6 +48,8 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
   static final String NOT_PRIMARY = "TRYAGAIN This node does not serve as the primary";
 
   private static final long POLL_MILLIS = 20;
+  private static final int EARLY_READS_MAX = 8;
+  private static final int EARLY_BYTES_MAX = 4096;
 
   private final Backend backend;
   private final NodeLinks links;
@@ -55,14 +57,13 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
   private final Session session;
 
   /**
-   * Input that the client sent before it was connected to the primary. Reading pauses after the
-   * first buffer.
+   * Input that the client sent before it was connected to the primary. Reading goes on for a few
+   * short reads, since otherwise NIO would not notice that the client has given up.
    */
   private final List<ByteBuf> early = new ArrayList<>();
 
   private List<String> userNames = List.of();
   private @Nullable BooleanSupplier wait;
-  private boolean hasEndedInput;
 
   /** The link that is currently logging in to the primary, and that node's id. */
   private @Nullable NodeLink login;
@@ -111,7 +112,7 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
       if (target == null || !target.id().equals(loginNode)) {
         login.close();
       }
-    } else if (wait != null && hasEndedInput) {
+    } else if (wait != null && session.hasEndedInput()) {
       // The client hung up while waiting for a primary, so close it instead of running its commands
       // later.
       client.close();
@@ -146,7 +147,7 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
     readClient(true);
     takeEarly().forEach(ctx::fireChannelRead);
     ctx.fireChannelReadComplete();
-    if (hasEndedInput) {
+    if (session.hasEndedInput()) {
       ctx.fireUserEventTriggered(ChannelInputShutdownEvent.INSTANCE);
     }
     client.pipeline().remove(this);
@@ -209,7 +210,7 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
     takeEarly().forEach(bytes -> channel.write(bytes, channel.voidPromise()));
     channel.flush();
     readClient(channel.isWritable());
-    if (hasEndedInput) {
+    if (session.hasEndedInput()) {
       endOutput(channel);
     }
   }
@@ -220,7 +221,7 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
    */
   private void readClient(boolean reads) {
     assert client.eventLoop().inEventLoop();
-    client.config().setAutoRead(reads && !hasEndedInput);
+    client.config().setAutoRead(reads && !session.hasEndedInput());
   }
 
   private List<ByteBuf> takeEarly() {
@@ -254,14 +255,19 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
 
   @Override
   public void channelRead(ChannelHandlerContext ctx, Object message) {
+    if (session.isClosing()) {
+      ctx.fireChannelRead(message); // the connection discards it
+      return;
+    }
     ByteBuf bytes = compact(message);
     if (primary != null) {
       primary.write(bytes, primary.voidPromise());
       return;
     }
     early.add(bytes);
-    client.config().setAutoRead(false);
-    count(session.buffers().queryCapacity + bytes.capacity());
+    long held = session.buffers().queryCapacity + bytes.capacity();
+    readClient(early.size() < EARLY_READS_MAX && held < EARLY_BYTES_MAX);
+    count(held);
   }
 
   private void count(long unsentBytes) {
@@ -287,7 +293,7 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
   @Override
   public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
     if (event == ChannelInputShutdownEvent.INSTANCE) {
-      hasEndedInput = true;
+      session.setEndedInput();
       if (primary != null) {
         endOutput(primary);
       } else if (early.isEmpty()) {

@@ -34,7 +34,7 @@ final class QueryBuffer {
   private final Session session;
   private final RespDecoder decoder;
   private final Channel channel;
-  private final Runnable readOn;
+  private final Runnable updateReading;
   private final ReadAllocator reads;
   private byte[] array = Bytes.EMPTY;
   private int from;
@@ -61,13 +61,13 @@ final class QueryBuffer {
   private boolean isWaiting;
 
   /**
-   * @param readOn runs on the event loop when a request that waited for memory may continue
+   * @param updateReading runs on the event loop when a request begins or ends a wait for memory
    */
-  QueryBuffer(ServerContext context, Session session, Channel channel, Runnable readOn) {
+  QueryBuffer(ServerContext context, Session session, Channel channel, Runnable updateReading) {
     this.context = context;
     this.session = session;
     this.channel = channel;
-    this.readOn = readOn;
+    this.updateReading = updateReading;
     decoder = session.decoder();
     reads = ReadAllocator.install(channel, this);
   }
@@ -233,7 +233,7 @@ final class QueryBuffer {
             () -> {
               if (isWaiting && admission != null) {
                 proceed(decision, admission);
-                readOn.run();
+                updateReading.run();
               }
             });
   }
@@ -243,7 +243,7 @@ final class QueryBuffer {
     isWaiting = decision == Decision.WAITING;
     session.buffers().awaitsInput = !isWaiting;
     if (isWaiting) {
-      channel.config().setAutoRead(false);
+      updateReading.run();
     } else if (awaitsLargeArgument()) {
       // Release the memory reservation for the large argument. Its buffer is allocated next and
       // charged as client memory, so it would otherwise be counted twice.
@@ -288,7 +288,7 @@ final class QueryBuffer {
       session.buffers().awaitsInput = false;
       admission.end();
       if (wasWaiting) {
-        session.output().execute(readOn);
+        session.output().execute(updateReading);
       }
     }
   }

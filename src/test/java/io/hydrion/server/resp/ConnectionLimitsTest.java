@@ -8,6 +8,8 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.config.Config;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.session.Session;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.NeedsPosix;
@@ -269,6 +271,47 @@ class ConnectionLimitsTest {
       await().until(() -> info("blocked_clients") == 1);
     }
     await().until(() -> info("blocked_clients") == 0);
+  }
+
+  @ParameterizedTest
+  @Integration
+  @ValueSource(strings = {"auto", "nio"})
+  void closingClient_thatIsStillWriting_getsToReadItsReplies(String transport) throws Exception {
+    start("transport " + transport);
+    try (WireClient wire = connect()) {
+      FutureTask<WireClient> sending = quitInTheMiddleOfAPipeline(wire);
+      await().until(sending::isDone);
+      sending.get();
+      assertThat(big(wire)).isEqualTo("$" + VALUE);
+    }
+  }
+
+  @Test
+  @Integration
+  void closingClient_thatGoesOnWriting_isClosedAtTheQueryBufferLimit() throws Exception {
+    start("client-query-buffer-limit 2mb");
+    try (WireClient wire = connect()) {
+      FutureTask<WireClient> sending = quitInTheMiddleOfAPipeline(wire);
+      await().until(sending::isDone);
+      assertThatThrownBy(sending::get).hasCauseInstanceOf(IOException.class);
+    }
+  }
+
+  /** Runs QUIT while both replies and input are waiting, and then begins to send much more. */
+  private FutureTask<WireClient> quitInTheMiddleOfAPipeline(WireClient wire) throws IOException {
+    storeBig();
+    wire.send("GET big\r\n".repeat(40) + "BLPOP jobs 0\r\nQUIT\r\n" + "PING\r\n".repeat(20_000));
+    await().until(() -> info("total_net_input_bytes") > 120_000 && info("blocked_clients") == 1);
+    server.client().call("RPUSH", "jobs", "a");
+    await().until(() -> context().sessions().all().stream().anyMatch(Session::isClosing));
+    FutureTask<WireClient> sending =
+        new FutureTask<>(() -> wire.send("PING\r\n".repeat(8 * VALUE)));
+    Thread.startVirtualThread(sending);
+    return sending;
+  }
+
+  private ServerContext context() {
+    return TestServers.backend(server).context();
   }
 
   @Test
