@@ -2,6 +2,7 @@ package io.hydrion.server.resp;
 
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.Transaction;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.memory.NoMemoryException;
@@ -56,6 +57,9 @@ final class QueryBuffer {
    * memory.
    */
   private long admittedBytes;
+
+  /** The transaction to which the large request belongs, or null if there is none. */
+  private @Nullable Transaction transaction;
 
   private boolean isLarge;
   private boolean isWaiting;
@@ -183,7 +187,9 @@ final class QueryBuffer {
       }
       detachedBytes = 0;
       count();
-      endRequestIfDone();
+      if (session.memory().queuedBytes() == 0) {
+        endRequest();
+      }
     }
   }
 
@@ -195,6 +201,9 @@ final class QueryBuffer {
     if (isWaiting || isInArgument() || session.isClosing()) {
       return;
     }
+    if (isLarge && session.transaction() != transaction) {
+      endRequest(); // in a pipeline, the next transaction may already have queued commands
+    }
     long held = (decoder.isWithinCommand() ? length() : 0) + session.memory().queuedBytes();
     if (awaitsLargeArgument()) {
       ask(decoder.hasDropped() ? 0 : awaitedLength());
@@ -202,7 +211,7 @@ final class QueryBuffer {
       admittedBytes = held + held / 2;
       ask(held / 2);
     } else if (isLarge && held == 0 && !decoder.hasDetached()) {
-      endRequestIfDone();
+      endRequest();
     }
   }
 
@@ -218,6 +227,7 @@ final class QueryBuffer {
       admission = place;
     }
     isLarge = true;
+    transaction = session.transaction();
     session.buffers().hasLargeRequest = true;
     // Release the request's previous memory reservation, because that memory has been allocated by
     // now and counts as client memory.
@@ -278,8 +288,9 @@ final class QueryBuffer {
     count();
   }
 
-  private void endRequestIfDone() {
-    if (admission != null && session.memory().queuedBytes() == 0) {
+  private void endRequest() {
+    if (admission != null) {
+      transaction = null;
       boolean wasWaiting = isWaiting;
       isLarge = false;
       session.buffers().hasLargeRequest = false;

@@ -315,6 +315,23 @@ class ConnectionLimitsTest {
   }
 
   @Test
+  void pipelinedTransactions_areSeparateRequestsForWorkMemory() throws Exception {
+    start();
+    String begin = "MULTI\r\nINCR n\r\n";
+    String large = "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$200000\r\n" + "x".repeat(200_000) + "\r\n";
+    String begun = "+OK\r\n+QUEUED\r\n";
+    try (WireClient wire = connect()) {
+      assertThat(wire.send(begin).bytes(begun.length())).isEqualTo(begun);
+      for (int i = 1; i <= 5; i++) {
+        assertThat(wire.send(large).line()).isEqualTo("+QUEUED");
+        String replies = "*2\r\n:" + i + "\r\n+OK\r\n" + begun;
+        assertThat(wire.send("EXEC\r\n" + begin).bytes(replies.length())).isEqualTo(replies);
+      }
+      await().until(() -> context().budget().work().admittedBytes() == 0);
+    }
+  }
+
+  @Test
   void queryBuffer_beyondItsLimit_closesTheClient() throws Exception {
     start("client-query-buffer-limit 2mb");
     try (WireClient wire = connect();
