@@ -79,14 +79,14 @@ public final class ClientMemory {
   private static final long GAP_MILLIS_MAX = 500;
 
   /**
-   * A client's received and unsent byte counts when it last made progress.
+   * A client's transferred and unsent byte counts when it last made progress.
    *
    * @param stalledMillis how long it has stalled since, counting only time when its I/O thread was
    *     responsive
    * @param ping a no-op task sent to that thread to see whether it is responsive
    */
   private record Progress(
-      long receivedBytes, long unsentBytes, long stalledMillis, Future<?> ping) {}
+      long transferredBytes, long unsentBytes, long stalledMillis, Future<?> ping) {}
 
   private final Clock clock;
   private final Settings settings;
@@ -281,21 +281,21 @@ public final class ClientMemory {
     if (session.peer() != Session.Peer.CLIENT || !(isToSend || unsent >= WorkMemory.LARGE_BYTES)) {
       return;
     }
-    long received = session.buffers().receivedBytes;
+    long transferred = session.buffers().receivedBytes + session.output().sentBytes();
     Progress last = progress.get(session);
     if (last != null && !last.ping.isDone()) {
       next.put(session, last); // a blocked I/O thread is not the client's fault
     } else if (last == null
-        || received - last.receivedBytes + Math.abs(unsent - last.unsentBytes)
+        || transferred - last.transferredBytes + Math.abs(unsent - last.unsentBytes)
             >= WorkMemory.LARGE_BYTES) {
-      next.put(session, new Progress(received, unsent, 0, session.output().ping()));
+      next.put(session, new Progress(transferred, unsent, 0, session.output().ping()));
     } else if (last.stalledMillis + passedMillis >= STALL_MILLIS) {
       evict(session, "it has stalled while others need its memory");
     } else {
       next.put(
           session,
           new Progress(
-              last.receivedBytes,
+              last.transferredBytes,
               last.unsentBytes,
               last.stalledMillis + passedMillis,
               session.output().ping()));

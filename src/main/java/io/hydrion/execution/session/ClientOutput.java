@@ -138,6 +138,14 @@ public interface ClientOutput {
   long pendingBytes();
 
   /**
+   * Roughly how many bytes have been transmitted, including parts of a reply that is still pending.
+   * Always 0 if the connection does not count them.
+   */
+  default long sentBytes() {
+    return 0;
+  }
+
+  /**
    * Whether the connection has no output waiting, and reports each change of its memory by itself.
    * The periodic checks of clients skip it then. Any thread may call it.
    */

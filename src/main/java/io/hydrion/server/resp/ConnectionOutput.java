@@ -664,11 +664,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
    */
   void checkProgress() {
     assert channel.eventLoop().inEventLoop();
-    ChannelOutboundBuffer buffer = channel.unsafe().outboundBuffer();
-    long sent =
-        session.activity().outputBytes
-            - enqueuedBytes()
-            + (buffer == null ? 0 : buffer.currentProgress());
+    long sent = sentBytes();
     if (sent != checkedSentBytes) {
       checkedSentBytes = sent;
       markActive();
@@ -955,6 +951,14 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
         + enqueuedBytes()
         + messages.bytes()
         + (waiting == null ? 0 : waiting.bytes());
+  }
+
+  @Override
+  public long sentBytes() {
+    ChannelOutboundBuffer buffer = channel.unsafe().outboundBuffer();
+    return session.activity().outputBytes
+        - enqueuedBytes()
+        + (buffer == null ? 0 : buffer.currentProgress());
   }
 
   private long enqueuedBytes() {

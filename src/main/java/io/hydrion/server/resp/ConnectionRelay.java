@@ -322,7 +322,9 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
   private final class FromPrimary extends ChannelInboundHandlerAdapter {
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object message) {
-      client.write(compact(message), client.voidPromise());
+      ByteBuf bytes = compact(message);
+      session.activity().outputBytes += bytes.readableBytes();
+      client.write(bytes, client.voidPromise());
     }
 
     @Override

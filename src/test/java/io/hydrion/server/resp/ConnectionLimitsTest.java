@@ -10,6 +10,9 @@ import io.hydrion.TestServers;
 import io.hydrion.config.Config;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.session.Session;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.Reservation;
+import io.hydrion.memory.WorkMemory;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.NeedsPosix;
@@ -328,6 +331,30 @@ class ConnectionLimitsTest {
         assertThat(wire.send("EXEC\r\n" + begin).bytes(replies.length())).isEqualTo(replies);
       }
       await().until(() -> context().budget().work().admittedBytes() == 0);
+    }
+  }
+
+  @Test
+  @Integration
+  void readerOfOneLongReply_hasNotStalled_whileMemoryIsShort() throws Exception {
+    start();
+    try (WireClient wire = connect()) {
+      wire.send("BLPOP jobs 0\r\n");
+      await().until(() -> info("blocked_clients") == 1);
+      server.client().call("RPUSH", "jobs", "x".repeat(40 * VALUE));
+      WorkMemory work = context().budget().work();
+      try (Reservation rest = work.reservation(MemoryBudget.Part.CLIENTS)) {
+        await().until(() -> work.used() > 40 * VALUE);
+        assertThat(rest.tryGrow(work.max() - 20 * VALUE)).isFalse();
+      }
+      assertThat(work.isShort()).isTrue();
+
+      for (int i = 0; i < 20; i++) {
+        assertThat(wire.bytes(2 * VALUE).length()).isEqualTo(2 * VALUE);
+        clock.advanceMillis(500);
+        context().clientMemory().closeIfShort();
+      }
+      assertThat(info("evicted_clients")).isZero();
     }
   }
 
