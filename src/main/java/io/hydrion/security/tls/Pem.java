@@ -23,7 +23,7 @@ record Pem(String label, String text) {
   private static final int FILE_BYTES_MAX = 4 << 20;
   private static final String BEGIN = "-----BEGIN";
   private static final Pattern BLOCK =
-      Pattern.compile("-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END \\1-----", Pattern.DOTALL);
+      Pattern.compile("-----BEGIN ([A-Z0-9 .#]+)-----(.*?)-----END \\1-----", Pattern.DOTALL);
   private static final Set<String> CERTIFICATES =
       Set.of("CERTIFICATE", "TRUSTED CERTIFICATE", "X509 CERTIFICATE");
 

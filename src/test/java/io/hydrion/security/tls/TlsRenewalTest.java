@@ -42,7 +42,9 @@ class TlsRenewalTest {
 
       Files.writeString(certificateFile, certificate + certificate.substring(0, cutAt));
       await().atMost(TIMEOUT).until(() -> log.lines().toString().contains("is incomplete"));
-      Files.writeString(certificateFile, certificate);
+      String parameters =
+          "-----BEGIN X9.42 DH PARAMETERS-----\nAAAA\n-----END X9.42 DH PARAMETERS-----\n";
+      Files.writeString(certificateFile, certificate + parameters);
       await().atMost(TIMEOUT).until(() -> log.lines().toString().contains("is not the key of"));
       assertThat(tls.certificates().server().getSubjectX500Principal()).hasToString("CN=old");
 
