@@ -39,7 +39,7 @@ public final class CommandExecutor {
    *
    *   1. Lock the shards of its keys (ShardLocks describes how deadlocks are avoided). If a short
    *      wait is not enough, ShardBusyException makes the caller suspend the command. After any
-   *      wait, the clock is read again.
+   *      wait, the clock is read again. RequestLocks decides which keys count as expired.
    *   2. Check under the locks that it may still run: a pause may have begun or a slot moved.
    *   3. Run the handler; time and count it.
    *   4. Append its effects to the journal, which thus has them in the order of the changes.
@@ -235,11 +235,10 @@ public final class CommandExecutor {
     }
     int shard = request.locks().shardOfKey(1);
     yieldToWaiters(request, 1L << shard, false);
-    locks.hold(shard);
+    request.locks().lockOne(shard);
     if (command.has(CommandFlags.FOLLOWS_LINKS) && request.locks().mayFollowDistantLinks()) {
       return runUnderMany(worker, request, restrictions);
     }
-    request.locks().yieldToOlderScript();
     if (serverFlags.restrictions() != restrictions) {
       locks.release();
       return Outcome.CHECK_AGAIN;
@@ -263,8 +262,7 @@ public final class CommandExecutor {
     long shards = shards(worker, request);
     boolean usesUndeclaredKeys = request.hasFlag(CommandFlags.UNDECLARED_KEYS);
     yieldToWaiters(request, shards, usesUndeclaredKeys);
-    locks.holdAll(shards, usesUndeclaredKeys);
-    request.locks().yieldToOlderScript();
+    request.locks().lockAll(shards, usesUndeclaredKeys);
     boolean excludesLongCommands = usesUndeclaredKeys && request.suspension().mayOffload();
     if (excludesLongCommands && !longCommands.tryExclude()) {
       locks.release();
@@ -393,24 +391,25 @@ public final class CommandExecutor {
    * @throws ShardBusyException if the command's shards stay locked
    */
   @Nullable OwnedBytes serve(Worker worker, BlockedClient waiter) {
-    worker.locks().holdAll(waiter.shardSet, false);
+    Request request = worker.servingRequest();
     try {
+      request.point(waiter.command, waiter.session);
+      request.suspension().setRetry();
+      request.locks().lockAll(waiter.shardSet, false);
       synchronized (waiter) {
-        return waiter.isDone ? null : retry(worker, waiter);
+        return waiter.isDone ? null : retry(worker, request, waiter);
       }
     } finally {
+      request.clear();
       worker.locks().release();
     }
   }
 
-  private @Nullable OwnedBytes retry(Worker worker, BlockedClient waiter) {
+  private @Nullable OwnedBytes retry(Worker worker, Request request, BlockedClient waiter) {
     RespWriter out = worker.servingOut();
-    Request request = worker.servingRequest();
     try {
       out.setResp3(waiter.session.isResp3());
-      request.point(waiter.command, waiter.session);
-      request.suspension().setRetry();
-      String refusal = readmit(worker, request, false);
+      String refusal = readmit(request, false);
       worker.timer().restart();
       if (refusal == null) {
         invoke(worker, request, out);
@@ -426,7 +425,6 @@ public final class CommandExecutor {
       return null;
     } finally {
       out.clear();
-      request.clear();
     }
   }
 
@@ -447,11 +445,11 @@ public final class CommandExecutor {
       Suspension.Continuation continuation) {
     try {
       boolean onlyReplies = continuation == Suspension.Continuation.REPLIES;
-      worker.locks().holdAll(shards, !onlyReplies && request.hasFlag(CommandFlags.UNDECLARED_KEYS));
+      request
+          .locks()
+          .lockAll(shards, !onlyReplies && request.hasFlag(CommandFlags.UNDECLARED_KEYS));
       String error =
-          onlyReplies
-              ? null
-              : readmit(worker, request, continuation == Suspension.Continuation.WRITES);
+          onlyReplies ? null : readmit(request, continuation == Suspension.Continuation.WRITES);
       CommandHandler handler =
           error != null
               ? (again, reply) -> reply.error(error)
@@ -504,16 +502,14 @@ public final class CommandExecutor {
     boolean usesUndeclaredKeys = request.hasFlag(CommandFlags.UNDECLARED_KEYS);
     try {
       shardLocks.yieldToWaiters(shards, usesUndeclaredKeys, false, waiter);
-      worker.locks().holdAll(shards, usesUndeclaredKeys);
-      worker.readClock();
-      request.locks().yieldToOlderScript();
+      request.locks().lockAll(shards, usesUndeclaredKeys);
     } catch (ShardBusyException busy) {
       if (serverFlags.isBusy()) {
         return serverFlags.busyError();
       }
       throw busy;
     }
-    return readmit(worker, request, false);
+    return readmit(request, false);
   }
 
   /**
@@ -531,15 +527,15 @@ public final class CommandExecutor {
   }
 
   /**
-   * Checks a command again that has waited outside its connection, and reads the clock. Its locks
-   * are held, so a slow script on other shards is no reason to refuse it.
+   * Checks a command again that has waited outside its connection. Its locks are held, so a slow
+   * script on other shards is no reason to refuse it.
    *
    * @param hasBegun whether it has had effects, so that it keeps its permissions and outlives its
    *     client
    * @return the error to reply, or null if it may run
    * @throws PausedException if it has to wait for the end of a pause
    */
-  private @Nullable String readmit(Worker worker, Request request, boolean hasBegun) {
+  private @Nullable String readmit(Request request, boolean hasBegun) {
     Session session = request.session();
     if (!hasBegun && session.isClosing()) {
       return Errors.INTERRUPTED;
@@ -549,7 +545,6 @@ public final class CommandExecutor {
     if (pause.holdsBack(request.flags()) || (current != null && current.isHeld(request))) {
       throw new PausedException(round);
     }
-    worker.readClock();
     String denial = hasBegun ? null : Authorization.refuse(session, request);
     int waived = ServerFlags.BUSY | (hasBegun ? ServerFlags.LACKS_REPLICAS : 0);
     return denial != null
@@ -626,6 +621,7 @@ public final class CommandExecutor {
    */
   public void begin(Worker worker, int shard) {
     worker.locks().awaitAll(1L << shard);
+    worker.limitExpiry();
     worker.effects().begin();
   }
 

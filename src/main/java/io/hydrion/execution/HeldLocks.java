@@ -65,7 +65,7 @@ public final class HeldLocks {
         worker.readClock();
       }
       hasUndeclaredPermit = true;
-      locks.setUndeclaredMillis(worker.expiryMillis());
+      locks.setUndeclaredMillis(worker.nowMillis());
     }
     if (!locks.tryLock(shards)) {
       try {

@@ -7,7 +7,6 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ShardBusyException;
-import io.hydrion.store.ShardLocks;
 import io.hydrion.store.catalog.Catalog;
 import io.hydrion.util.ByteKey;
 import java.util.function.Supplier;
@@ -44,6 +43,68 @@ public final class RequestLocks {
 
   private static final class ShardSet {
     long bits;
+  }
+
+  /**
+   * Takes the lock with which a single-key command runs.
+   *
+   * @throws ShardBusyException if the command has to wait; no lock is held then
+   */
+  void lockOne(int shard) {
+    worker.locks().hold(shard);
+    yieldToOlderScript();
+  }
+
+  /**
+   * Takes the locks with which any other command runs, and one that has waited. The clock must not
+   * be read between this and its handler.
+   *
+   * @throws ShardBusyException if the command has to wait; no lock is held then
+   */
+  void lockAll(long shards, boolean usesUndeclaredKeys) {
+    worker.locks().holdAll(shards, usesUndeclaredKeys);
+    // For other commands, the time at which their batch began is recent enough.
+    if (usesUndeclaredKeys
+        || request.command().has(CommandFlags.LOCKS_QUEUED)
+        || request.suspension().isRetry()
+        || worker.isOffloaded()) {
+      worker.readClock();
+    }
+    yieldToOlderScript();
+  }
+
+  /**
+   * A script sees the keys as of its start, but may lock their shards later, so nothing expires for
+   * a command that comes in between. A command waits if it would then see a named key alive for too
+   * long.
+   */
+  private void yieldToOlderScript() {
+    if (!worker.limitExpiry() || request.ignoresExpiry()) {
+      return;
+    }
+    boolean[] isDue = {false};
+    request.route((command, i) -> isDue[0] |= mayBeDue(command.key(i, new Entry())));
+    if (isDue[0]) {
+      worker.locks().release();
+      throw request.keyspace().locks().permitBusy();
+    }
+  }
+
+  /** Like {@link #yieldToOlderScript}, for a caller that locks a key and waits by itself. */
+  public boolean mustYieldToOlderScript(Entry key) {
+    return worker.limitExpiry() && mayBeDue(key);
+  }
+
+  /** Looks into all databases, because transactions, scripts, MOVE and COPY reach other ones. */
+  private boolean mayBeDue(Entry key) {
+    Shard shard = request.keyspace().shardOfSlot(key.slot());
+    for (int i = 0; shard.isHeld() && i < request.keyspace().databases(); i++) {
+      Partition partition = shard.partition(i);
+      if (partition != null && partition.mayBeDue(key, worker.nowMillis())) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /**
@@ -111,36 +172,6 @@ public final class RequestLocks {
   }
 
   /**
-   * Makes the command wait if it would expire a key or a field that a running script still expects
-   * to be alive. Such a script sees the keys as of its start, and may lock their shards later.
-   *
-   * @throws ShardBusyException in that case, after releasing the command's locks
-   */
-  void yieldToOlderScript() {
-    ShardLocks locks = request.keyspace().locks();
-    if (locks.undeclaredMillis() >= worker.expiryMillis()
-        || locks.hasUndeclaredAccess()
-        || request.ignoresExpiry()) {
-      return;
-    }
-    boolean[] isDue = {false};
-    request.route((command, i) -> isDue[0] |= isDue(command, i));
-    if (isDue[0]) {
-      worker.locks().release();
-      throw locks.permitBusy();
-    }
-  }
-
-  private boolean isDue(Request command, int argument) {
-    Entry entry = command.key(argument, new Entry());
-    Shard shard = request.keyspace().shardOfSlot(entry.slot());
-    Partition partition = shard.isHeld() ? shard.partition(request.db().index()) : null;
-    return partition != null
-        && partition.findInMemory(entry)
-        && Math.min(entry.expireAt(), entry.fieldsExpireAt()) <= worker.expiryMillis();
-  }
-
-  /**
    * Ends a scan step and unlocks its shard. Each key that expired during the step is logged as a
    * separate record.
    */
@@ -150,7 +181,6 @@ public final class RequestLocks {
         worker.effects().appendEach();
         worker.publishChanges();
       } finally {
-        worker.endExpiryLimit();
         request.keyspace().shard(shard).unlock();
       }
     }

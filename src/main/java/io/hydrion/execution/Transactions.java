@@ -181,7 +181,6 @@ public final class Transactions {
       out.error("ERR EXEC without MULTI");
       return;
     }
-    request.worker().readClock();
     try {
       if (transaction.hasFailed()) {
         out.error(Errors.EXEC_ABORT);

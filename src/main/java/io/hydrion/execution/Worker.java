@@ -16,6 +16,7 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.security.audit.LogTags;
+import io.hydrion.store.ShardLocks;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -308,18 +309,18 @@ public final class Worker implements MessageSender {
   }
 
   /**
-   * Keeps the keys alive that a running script may still lock, until the clock is read. This is for
-   * work that visits keys which nobody has named.
+   * Keeps the keys alive that another thread's script may still lock, until the clock is read. Call
+   * this after locking a shard.
+   *
+   * @return whether keys may now outlive their time
    */
-  public void limitExpiry() {
+  boolean limitExpiry() {
     if (depth == 0) {
-      expiryMillis = Math.min(nowMillis, context.keyspace().locks().undeclaredMillis());
+      ShardLocks shardLocks = context.keyspace().locks();
+      long script = shardLocks.undeclaredMillis();
+      expiryMillis = script >= nowMillis || shardLocks.hasUndeclaredAccess() ? nowMillis : script;
     }
-  }
-
-  /** Undoes {@link #limitExpiry}. */
-  void endExpiryLimit() {
-    expiryMillis = nowMillis;
+    return expiryMillis < nowMillis;
   }
 
   // ---- running a client's batch

@@ -79,7 +79,8 @@ final class GatedServer implements AutoCloseable {
 
   /**
    * Adds two commands that stop at the script gate. GATE.PASS stops while it runs. GATE.WRITE is a
-   * write command that stops before it runs, when the keys of a restricted user are checked.
+   * write command that stops before it runs, when the keys of a restricted user are checked. A
+   * third one, GATE.EXISTS, stops at the disk gate in its background work.
    */
   private final class GateModule implements ServerModule {
     @Override
@@ -100,6 +101,18 @@ final class GatedServer implements AutoCloseable {
                         scriptGate.pass();
                         out.integer(1);
                       }),
+              CommandDefinition.row("GATE.EXISTS", 2, "gate", "1.0.0", CommandFlags.READONLY, "key")
+                  .keys(1, 1, 1, "RO")
+                  .complexity("O(1)")
+                  .summary("Looks up a key once the gate is open.")
+                  .run(
+                      (request, out) ->
+                          request
+                              .suspension()
+                              .await(
+                                  diskGate::pass,
+                                  (again, reply) ->
+                                      reply.integer(again.readKey(1).exists() ? 1 : 0))),
               CommandDefinition.row("GATE.WRITE", 2, "gate", "1.0.0", CommandFlags.WRITE, "key")
                   .keys(1, 1, 1, "RW UPDATE")
                   .keysBy(

@@ -5,21 +5,27 @@ import static io.hydrion.execution.GatedServer.WAIT;
 import static io.hydrion.execution.GatedServer.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.execution.state.Pause;
+import io.hydrion.store.LockWaiter;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.testing.TestSocket;
+import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -478,7 +484,11 @@ class RunningScriptTest {
         "HGET hash f",
         "MULTI,EXISTS key,EXEC",
         "EVAL return(redis.call('get',KEYS[1])) 1 key",
-        "SCAN 0 COUNT 1000"
+        "SCAN 0 COUNT 1000",
+        "MULTI,SCAN 0 COUNT 1000,EXEC",
+        "SELECT 1,MULTI,SELECT 0,EXISTS key,EXEC",
+        "SELECT 1,EVAL redis.call('select',0)redis.call('get',KEYS[1]) 1 key",
+        "SELECT 1,SET key 2,MOVE key 0,SELECT 0,DEL key"
       })
   void undeclaredKeys_thatBecomeDueDuringAScript_areNotRemovedByOtherClients(String commands)
       throws Exception {
@@ -497,6 +507,111 @@ class RunningScriptTest {
       assertThat(client.read()).isEqualTo(2L);
       eventually(() -> assertThat(server.run("DBSIZE")).isEqualTo("0"));
     }
+  }
+
+  @Test
+  void blockedCommand_whoseKeyBecomesDueDuringAScript_isServedAfterIt() throws Exception {
+    try (GatedServer server = new GatedServer(directory)) {
+      server.run("SET key 1 PX 100");
+      TestSocket blocked = server.send("BLMOVE source key LEFT LEFT 0");
+      server.awaitLoop();
+
+      assertKeyOutlivesItsTime(server, "key", () -> server.run("RPUSH source a"));
+      assertThat(blocked.read()).isEqualTo("a");
+    }
+  }
+
+  @Test
+  void backgroundCommand_whoseKeyBecomesDueDuringAScript_endsAfterIt() throws Exception {
+    try (GatedServer server = new GatedServer(directory)) {
+      server.run("SET key 1 PX 100");
+      Gate work = server.closeDiskGate();
+      TestSocket client = server.send("GATE.EXISTS key");
+      work.awaitReached();
+      Thread thread =
+          server.context().sessions().all().stream()
+              .map(session -> session.waiting().backgroundThread())
+              .filter(Objects::nonNull)
+              .findAny()
+              .orElseThrow();
+
+      assertKeyOutlivesItsTime(
+          server,
+          "key",
+          () -> {
+            work.open();
+            awaitEndOrLockWait(thread);
+          });
+      assertThat(client.read()).isEqualTo(0L);
+    }
+  }
+
+  @Test
+  void storeCall_whoseKeyBecomesDueDuringAScript_runsAfterIt() throws Exception {
+    try (GatedServer server = new GatedServer(directory)) {
+      server.run("SET key 1 PX 100");
+      var exists = new FutureTask<>(() -> server.hydrion.store().exists(Bytes.of("key")));
+
+      assertKeyOutlivesItsTime(
+          server, "key", () -> awaitEndOrLockWait(Thread.ofPlatform().daemon().start(exists)));
+      assertThat(exists.get()).isFalse();
+    }
+  }
+
+  @Test
+  void keyOnDisk_thatBecomesDueDuringAScript_isRemovedAfterIt() throws Exception {
+    try (GatedServer server = new GatedServer(directory, "tier-every-value", "disk")) {
+      // The disk tier visits the shards in order, so the last one shows that it has been through.
+      String key = server.keyOfEachShard().getFirst();
+      server.run("DEBUG SET-ACTIVE-EXPIRE 0");
+      server.run("SET " + server.keyOfEachShard().getLast() + " 1 PX 1");
+      server.clock.advanceMillis(2);
+      server.run("SET " + key + " 1 PX 100");
+
+      assertKeyOutlivesItsTime(
+          server,
+          key,
+          () -> {
+            server.run("DEBUG SET-ACTIVE-EXPIRE 1");
+            eventually(() -> assertThat(server.run("INFO stats")).doesNotContain("expired_keys:0"));
+          });
+      eventually(() -> assertThat(server.run("DBSIZE")).isEqualTo("0"));
+    }
+  }
+
+  @Test
+  void blockedCommand_whoseKeyOnDiskBecomesDueDuringAScript_isServedAfterIt() throws Exception {
+    try (GatedServer server = new GatedServer(directory, "tier-every-value", "disk")) {
+      server.run("DEBUG SET-ACTIVE-EXPIRE 0");
+      server.run("SET key 1 PX 100");
+      TestSocket blocked = server.send("BLMOVE source key LEFT LEFT 0");
+      eventually(() -> assertThat(server.run("INFO clients")).contains("blocked_clients:1"));
+
+      assertKeyOutlivesItsTime(server, "key", () -> server.run("RPUSH source a"));
+      assertThat(blocked.read()).isEqualTo("a");
+    }
+  }
+
+  /** Lets 101 ms pass during a script, runs an action, and expects the script to find the key. */
+  private static void assertKeyOutlivesItsTime(GatedServer server, String key, Executable action)
+      throws Exception {
+    Gate gate = server.closeScriptGate();
+    TestSocket client = server.connect();
+    client.send(new String[] {"EVAL", WAIT + "return redis.call('get', ARGV[1])", "0", key});
+    gate.awaitReached();
+    server.clock.advanceMillis(101);
+    assertDoesNotThrow(action);
+    gate.open();
+    assertThat(client.read()).as("the script finds the key").isEqualTo("1");
+  }
+
+  private static void awaitEndOrLockWait(Thread thread) {
+    String waiter = LockWaiter.class.getName();
+    eventually(
+        () ->
+            assertThat(
+                    !thread.isAlive() || Arrays.toString(thread.getStackTrace()).contains(waiter))
+                .isTrue());
   }
 
   @Test

@@ -343,7 +343,6 @@ public final class ActiveExpiry {
         if (partition != null && isOn() && mayRun.test(flags)) {
           Database db = worker.request().db();
           db.select(database);
-          worker.limitExpiry();
           isHeldBack |= worker.expiryMillis() < worker.nowMillis();
           looked = step.run(partition, db);
         }
