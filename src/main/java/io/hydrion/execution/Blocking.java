@@ -17,6 +17,7 @@ import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ShardBusyException;
 import io.hydrion.util.Scheduler;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -156,7 +157,7 @@ public final class Blocking {
   private void tryAgain(DatabaseKey key) {
     deferred.remove(key);
     try {
-      withTimerWorker(worker -> serveWaiters(worker, key));
+      withTimerWorker(worker -> serveWaiters(worker, key, new HashSet<>()));
     } catch (ShardBusyException busy) {
       if (deferred.add(key)) {
         throw busy;
@@ -342,26 +343,38 @@ public final class Blocking {
 
   // ---- serving
 
-  /** Runs the commands that wait for a key, oldest first, until the key is used up. */
-  void serve(Worker worker, DatabaseKey key) {
-    try {
-      serveWaiters(worker, key);
-    } catch (ShardBusyException busy) {
-      tryAgainSoon(key);
+  /** Runs the commands that wait for each key, oldest first, until the key is used up. */
+  void serve(Worker worker, Set<DatabaseKey> keys) {
+    Set<BlockedClient> unserved = new HashSet<>();
+    for (DatabaseKey key : keys) {
+      try {
+        serveWaiters(worker, key, unserved);
+      } catch (ShardBusyException busy) {
+        tryAgainSoon(key);
+      }
     }
   }
 
-  private void serveWaiters(Worker worker, DatabaseKey key) {
+  /**
+   * @param unserved the waiters that have found nothing since a command was last served. A retry
+   *     looks at all of a waiter's keys, so these are not retried for a further one.
+   */
+  private void serveWaiters(Worker worker, DatabaseKey key, Set<BlockedClient> unserved) {
     byte[] bytes = key.key().bytes();
     Entry entry = new Entry().key(bytes, 0, bytes.length, keyspace.seed());
     Shard shard = keyspace.shardOfSlot(entry.slot());
     boolean there = exists(shard, key, entry);
     for (BlockedClient waiter : waiters.of(key)) {
-      if (waiter.cancelSignal == null
-          && !serveWaiter(worker, waiter)
-          && there
-          && !exists(shard, key, entry)) {
-        return;
+      if (waiter.cancelSignal != null || unserved.contains(waiter)) {
+        continue;
+      }
+      if (serveWaiter(worker, waiter)) {
+        unserved.clear();
+      } else {
+        unserved.add(waiter);
+        if (there && !exists(shard, key, entry)) {
+          return;
+        }
       }
     }
   }

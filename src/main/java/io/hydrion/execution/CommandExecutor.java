@@ -27,6 +27,7 @@ import io.hydrion.store.Stores;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
+import java.util.Set;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -373,11 +374,11 @@ public final class CommandExecutor {
     worker.writeHeldMessages();
     while (!changes.isEmpty()) {
       changes.takeTasks().forEach(Runnable::run);
-      DatabaseKey key = changes.takeReady();
-      if (key == null) {
+      Set<DatabaseKey> keys = changes.takeReady();
+      if (keys.isEmpty()) {
         return;
       }
-      blocking.serve(worker, key);
+      blocking.serve(worker, keys);
       worker.writeHeldMessages();
     }
   }

@@ -15,6 +15,8 @@ import java.util.Map;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests blocked clients: the order in which they are served, their replies, and what unblocks them.
@@ -58,6 +60,31 @@ class BlockingTest {
         .map(line -> line.replaceAll("usec[^,]*,", ""))
         .findFirst()
         .orElse("");
+  }
+
+  /** Each retry looks up all keys, so one for each ready key would take quadratic time. */
+  @ParameterizedTest
+  @ValueSource(strings = {"FLUSHALL", "SWAPDB 0 1", "MULTI,XADD a 1 f v,XADD b 1 f v,EXEC"})
+  void waiter_withSeveralReadyKeys_isRetriedOnce(String commands) {
+    waiting("XREAD BLOCK 0 STREAMS a b c missing 5 5 5 5".split(" "));
+    pusher.call("CONFIG", "RESETSTAT");
+    for (String command : commands.split(",")) {
+      pusher.call(command.split(" "));
+    }
+    // One run of XREAD looks up each key twice.
+    assertThat(String.valueOf(pusher.call("INFO", "stats")))
+        .contains("keyspace_misses:" + (commands.contains("XADD") ? 4 : 8) + "\r\n");
+  }
+
+  @Test
+  void waiter_retriedInVain_keepsItsTurnForWhatAServedCommandPushes() {
+    TestClient first = waiting("BLPOP", "a", "c", "0");
+    waiting("BLMOVE", "b", "c", "LEFT", "LEFT", "0");
+    waiting("BLPOP", "c", "0");
+    for (String command : "MULTI,RPUSH a 1,RPUSH b 2,RPUSH c 3,DEL a c,EXEC".split(",")) {
+      pusher.call(command.split(" "));
+    }
+    assertThat(String.valueOf(first.awaitReply())).isEqualTo("[c, 2]");
   }
 
   @Test

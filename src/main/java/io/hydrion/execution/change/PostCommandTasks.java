@@ -5,11 +5,10 @@ import io.hydrion.execution.session.DatabaseKey;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.WorkMemory;
 import java.nio.ByteBuffer;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
+import java.util.LinkedHashSet;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
+import java.util.Set;
 
 /**
  * What remains to be done after a command. Its events and messages are published before its locks
@@ -37,7 +36,7 @@ public final class PostCommandTasks {
   private final WorkMemory work;
   private final List<Notice> notices = new ArrayList<>();
   private final List<Runnable> tasks = new ArrayList<>();
-  private final Deque<DatabaseKey> ready = new ArrayDeque<>();
+  private Set<DatabaseKey> ready = new LinkedHashSet<>();
 
   private long bytes;
   private boolean hasDropped;
@@ -88,9 +87,7 @@ public final class PostCommandTasks {
 
   /** Records that blocked clients may now be served from a key. */
   public void addReady(DatabaseKey key) {
-    if (!ready.contains(key)) {
-      ready.add(key);
-    }
+    ready.add(key);
   }
 
   public boolean isEmpty() {
@@ -121,9 +118,14 @@ public final class PostCommandTasks {
     return taken;
   }
 
-  /** Removes and returns the next ready key; null when there is none. */
-  public @Nullable DatabaseKey takeReady() {
-    return ready.poll();
+  /** Removes and returns all ready keys, in order. */
+  public Set<DatabaseKey> takeReady() {
+    if (ready.isEmpty()) {
+      return Set.of();
+    }
+    Set<DatabaseKey> taken = ready;
+    ready = new LinkedHashSet<>();
+    return taken;
   }
 
   /** Moves another worker's pending notices, tasks and ready keys to this one. */
@@ -131,7 +133,7 @@ public final class PostCommandTasks {
     notices.addAll(other.notices);
     tasks.addAll(other.tasks);
     bytes += other.bytes;
-    other.ready.forEach(this::addReady);
+    ready.addAll(other.ready);
     other.clear();
   }
 
