@@ -197,11 +197,13 @@ public final class Tracking implements KeyListener {
     }
     tracker.queue.setHeld(false);
     tracker.queue.wake();
-    if (tracker.cachesReads()
-        && command.has(CommandFlags.READONLY)
-        && (tracker.options().scope() == Scope.CLUSTER
-            || readsMoreThanItsKeys(command, arguments))) {
+    if (!tracker.cachesReads() || !command.has(CommandFlags.READONLY)) {
+      return;
+    } else if (tracker.options().scope() == Scope.CLUSTER
+        || readsMoreThanItsKeys(command, arguments)) {
       forEachKey(command, arguments, tracker::invalidateAfterReply);
+    } else if (tracker.options().mode() != Mode.BCAST) {
+      forEachKey(command, arguments, key -> remember(tracker, key)); // it may time out
     }
   }
 

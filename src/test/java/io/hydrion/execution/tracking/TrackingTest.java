@@ -122,6 +122,7 @@ class TrackingTest {
     "HSET k f 1, HGETALL k, HDEL k f, k",
     "PFADD k a, PFCOUNT k, PFADD k b, k",
     "XADD k 1 f v; XGROUP CREATE k g 0, XPENDING k g, XREADGROUP GROUP g c STREAMS k >, k",
+    "PING, XREAD BLOCK 1 STREAMS k 0, XADD k 1 f v, k",
     "TABLE.CREATE k SCHEMA 1 n I64, TABLE.INFO k, TABLE.INSERT k ROWS 1 5, k",
     "PING, EVENT.INFO k, PING, k",
     "SET k 1, GET k, FLUSHDB, *",
