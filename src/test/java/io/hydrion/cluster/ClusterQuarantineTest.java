@@ -132,6 +132,50 @@ class ClusterQuarantineTest extends TwoNodes {
   }
 
   @Test
+  void eventsThatWereDeletedOrHadExpired_areNotImported() throws Exception {
+    call(first, "EVENT.APPEND {b}gone shared");
+    Hydrion replica = replicaOf(first, Map.of());
+    failOverWithout(
+        first,
+        replica,
+        "EVENT.APPEND {b}again secret",
+        "EVENT.DELETE {b}again",
+        "EVENT.APPEND {b}again fresh",
+        "EVENT.APPEND {b}brief stale EVENT recent",
+        "EVENT.RETAIN {b}brief MAXCOUNT 1");
+    awaitSync(first);
+
+    assertThat(run(second, "hydrion cluster reimport FILE", files(first).getFirst()))
+        .endsWith("exit 0");
+
+    assertThat(call(replica, "EVENT.READ {b}again")).contains("fresh").doesNotContain("secret");
+    assertThat(call(replica, "EVENT.READ {b}brief")).contains("recent").doesNotContain("stale");
+  }
+
+  @Test
+  void eventsThatHaveMovedToAnotherNode_areNotImportedAgain() throws Exception {
+    call(second, "EVENT.APPEND {a}other x");
+    call(first, "EVENT.APPEND {b}kept paid");
+    call(first, "EVENT.APPEND {b}brief stale EVENT recent");
+    call(first, "EVENT.APPEND {f}own lost");
+    startMove("b", first, second);
+    awaitReply(first, "CLUSTER MOVES", "slots_leaving:0", "done:1");
+    call(second, "EVENT.RETAIN {b}brief MAXCOUNT 1");
+    BitSet all = new BitSet();
+    all.set(0, 16_384);
+    authority.propose(new TopologyChange.Assign(all, id(second), true)).join();
+    authority.propose(new TopologyChange.Replicate(id(first), id(second))).join();
+    awaitSync(first);
+
+    assertThat(run(second, "hydrion cluster reimport FILE", files(first).getFirst()))
+        .endsWith("exit 0");
+
+    assertThat(call(second, "EVENT.READ {f}own")).containsOnlyOnce("lost");
+    assertThat(call(second, "EVENT.READ {b}kept")).containsOnlyOnce("paid");
+    assertThat(call(second, "EVENT.INFO {b}brief")).contains("next-version, 2");
+  }
+
+  @Test
   void functions_areImportedLikeKeys() throws Exception {
     Hydrion replica = replicaOf(first, Map.of());
     loadFunction(first, "shared", 1);

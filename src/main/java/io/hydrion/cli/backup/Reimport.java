@@ -1,7 +1,9 @@
 package io.hydrion.cli.backup;
 
 import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.module.event.Retention;
 import io.hydrion.module.event.segment.EventRecord;
+import io.hydrion.module.event.store.Retentions;
 import io.hydrion.persistence.rdb.IgnoredKeys;
 import io.hydrion.persistence.rdb.RdbFileReader;
 import io.hydrion.persistence.rdb.RdbFileWriter;
@@ -19,6 +21,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,8 +57,10 @@ public final class Reimport {
     try (Disk.Input checked = disk.open(path);
         Disk.Input in = disk.open(path);
         CommandRouter router = new CommandRouter(target, target.map())) {
-      new RdbFileReader(checked, true).read(new IgnoredKeys());
-      RdbPayloads.read(in, name -> Glob.matches(pattern, name), new Sender(router)).close();
+      Removals removals = new Removals();
+      new RdbFileReader(checked, true).read(removals);
+      RdbPayloads.read(in, name -> Glob.matches(pattern, name), new Sender(router, removals))
+          .close();
       router.flush();
     } catch (RdbFormatException e) {
       throw new IOException(path + " is damaged: " + e.getMessage(), e);
@@ -71,8 +76,50 @@ public final class Reimport {
             : " Keys of stores that the cluster lacks: " + keysWithoutStore + ".");
   }
 
+  /** Finds the events of a file that its own later records have deleted, or let expire. */
+  private static final class Removals extends IgnoredKeys {
+    /** For each event stream, the version before which its events are gone. */
+    private final Map<String, Long> firstVersions = new HashMap<>();
+
+    private final Map<String, Long> nextVersions = new HashMap<>();
+    private final Map<String, Retention> retentions = new HashMap<>();
+
+    @Override
+    public void auxField(RdbString name, RdbString value) {
+      try {
+        ShardContent.forEachRecord(name.text(), value, this::note);
+      } catch (IOException e) {
+        throw new RdbFormatException(String.valueOf(e.getMessage()));
+      }
+    }
+
+    private void note(EventRecord record) {
+      String stream = record.streamName();
+      switch (record.kind()) {
+        case EVENT -> nextVersions.put(stream, record.version() + 1);
+        case DELETION -> firstVersions.merge(stream, record.version(), Math::max);
+        case RETENTION -> {
+          firstVersions.merge(stream, record.version(), Math::max);
+          retentions.put(stream, Retentions.decode(record.data()));
+        }
+        default -> {}
+      }
+    }
+
+    boolean includes(EventRecord event) {
+      String stream = event.streamName();
+      Retention kept = retentions.getOrDefault(stream, Retention.NONE);
+      long rank = nextVersions.getOrDefault(stream, 0L) - event.version();
+      long ageMillis = System.currentTimeMillis() - event.timeMillis();
+      return event.version() < firstVersions.getOrDefault(stream, 0L)
+          || (kept.maxCount() > 0 && rank > kept.maxCount())
+          || (kept.maxAgeMillis() > 0 && ageMillis >= kept.maxAgeMillis());
+    }
+  }
+
   private final class Sender implements RdbPayloads.Sink {
     private final CommandRouter router;
+    private final Removals removals;
 
     /**
      * Maps each store's database number in the file to that of the cluster's store with the same
@@ -85,8 +132,9 @@ public final class Reimport {
 
     private int appendingCount;
 
-    Sender(CommandRouter router) {
+    Sender(CommandRouter router, Removals removals) {
       this.router = router;
+      this.removals = removals;
     }
 
     @Override
@@ -153,12 +201,48 @@ public final class Reimport {
           record -> {
             if (record.kind() == EventRecord.Kind.EVENT
                 && Glob.matches(pattern, record.streamBytes())) {
-              append(record);
+              if (!removals.includes(record) && isLacking(record)) {
+                add(record);
+              }
+              if (!record.isContinued() && appendingCount > 0) {
+                append(record.streamBytes());
+              }
             }
           });
     }
 
-    private void append(EventRecord event) throws IOException {
+    /**
+     * Whether the cluster neither has an event nor has removed its version. The file may have old
+     * copies of event streams that have moved to other nodes.
+     */
+    private boolean isLacking(EventRecord event) throws IOException {
+      byte[] stream = event.streamBytes();
+      List<Object> page = new ArrayList<>();
+      List<Object> info = new ArrayList<>();
+      Object[] read = {"EVENT.READ", stream, "FROM", event.version(), "COUNT", 1};
+      router.add(0, stream, reply -> page.addAll(NodeClient.list(reply)), read);
+      router.add(0, stream, reply -> info.addAll(NodeClient.list(reply)), "EVENT.INFO", stream);
+      router.flush();
+      List<?> found = page.isEmpty() ? page : NodeClient.list(page.getFirst());
+      boolean isThere =
+          Objects.equals(field(found, "time"), event.timeMillis())
+              && Objects.deepEquals(field(found, "data"), event.data());
+      boolean isRemoved =
+          field(info, "first-version") instanceof Long first && event.version() < first;
+      return !isThere && !isRemoved;
+    }
+
+    /** Returns a value from a reply of names and values; null if it has no such name. */
+    private static @Nullable Object field(List<?> pairs, String name) {
+      for (int i = 0; i + 1 < pairs.size(); i += 2) {
+        if (Objects.deepEquals(pairs.get(i), Bytes.of(name))) {
+          return pairs.get(i + 1);
+        }
+      }
+      return null;
+    }
+
+    private void add(EventRecord event) {
       byte[] stream = event.streamBytes();
       // Give every event an ID, which makes EVENT.APPEND idempotent.
       Object id =
@@ -171,9 +255,9 @@ public final class Reimport {
       if (content.metadata().length > 0) {
         appending.addAll(List.of("METADATA", content.metadata()));
       }
-      if (event.isContinued()) {
-        return;
-      }
+    }
+
+    private void append(byte[] stream) throws IOException {
       int count = appendingCount;
       // DUPLICATEID is not a failure: it means that the client already retried this append on the
       // cluster.

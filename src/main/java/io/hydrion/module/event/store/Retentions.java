@@ -16,7 +16,7 @@ import java.util.function.ObjLongConsumer;
  * are erased only below a stream's floor (the version before which expiry is permanent), and only a
  * record in the event log raises the floor. Thread-safe.
  */
-final class Retentions {
+public final class Retentions {
   /** The data size of a retention record: the maximum count and the maximum age, u64 each. */
   static final int BYTES = 2 * Long.BYTES;
 
@@ -49,14 +49,22 @@ final class Retentions {
     Bytes.putLong(data, Long.BYTES, retention.maxAgeMillis());
   }
 
+  /** Reads the data of a retention record. Invalid data sets no limit. */
+  public static Retention decode(byte[] data) {
+    return data.length == BYTES
+        ? new Retention(
+            Math.max(0, Bytes.getLong(data, 0)), Math.max(0, Bytes.getLong(data, Long.BYTES)))
+        : Retention.NONE;
+  }
+
   /** Passes the index entries for a retention record to the consumer. */
   void index(Digest key, long position, long floor, byte[] data, ObjLongConsumer<Digest> to) {
-    boolean isValid = data.length == BYTES;
+    Retention retention = decode(data);
     to.accept(index.seed().ofRetention(RECORD_END), position + 1);
     to.accept(key.ofRetention(RECORD_END), position + 1);
     to.accept(key.ofRetention(FLOOR), floor);
-    to.accept(key.ofRetention(COUNT), isValid ? Math.max(0, Bytes.getLong(data, 0)) : 0);
-    to.accept(key.ofRetention(AGE), isValid ? Math.max(0, Bytes.getLong(data, Long.BYTES)) : 0);
+    to.accept(key.ofRetention(COUNT), retention.maxCount());
+    to.accept(key.ofRetention(AGE), retention.maxAgeMillis());
   }
 
   /** Whether any stream has ever had a retention. */
