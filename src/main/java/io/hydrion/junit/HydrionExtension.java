@@ -112,6 +112,11 @@ public final class HydrionExtension
 
   @Override
   public Object resolveParameter(ParameterContext parameter, ExtensionContext context) {
+    if (isSetUpOfInvocation(parameter) && reset(context) != HydrionTest.Reset.NONE) {
+      throw stopped(
+          "all invocations of a class begin with the same state. Write their fixtures in a"
+              + " @BeforeEach method");
+    }
     Class<?> type = parameter.getParameter().getType();
     ResettableServers servers = servers(context);
     if (framework(context).sharesApplications()) {
@@ -126,6 +131,13 @@ public final class HydrionExtension
       return server.client();
     }
     return type == Store.class ? server.store() : server;
+  }
+
+  /** Compares the annotation's name, because only JUnit 5.13 and later have it. */
+  private static boolean isSetUpOfInvocation(ParameterContext parameter) {
+    return Stream.of(parameter.getDeclaringExecutable().getAnnotations())
+        .map(annotation -> annotation.annotationType().getSimpleName())
+        .anyMatch("BeforeParameterizedClassInvocation"::equals);
   }
 
   private static ResettableServers servers(ExtensionContext context) {

@@ -11,6 +11,7 @@ import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.parallel.ResourceLock;
 
 /**
  * Gives a test class a running server, a primary with replicas, or a cluster. Each test begins with
@@ -38,13 +39,15 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * names a different Redis. In Spring, {@code LocalDeployment} and {@code Hydrion} are also beans,
  * and the tests may use JUnit 4 or TestNG.
  *
- * <p>When tests run in parallel, those that share servers run one at a time.
+ * <p>When tests run in parallel, the classes with this annotation take turns, and so do their
+ * tests. Otherwise a reset could remove the fixtures that another class is loading.
  */
 @Documented
 @Inherited
 @Target(ElementType.TYPE)
 @Retention(RetentionPolicy.RUNTIME)
 @ExtendWith(HydrionExtension.class)
+@ResourceLock("io.hydrion.junit.HydrionTest")
 public @interface HydrionTest {
   /** Directives for all servers, each written and quoted like a line of a configuration file. */
   String[] value() default {};
