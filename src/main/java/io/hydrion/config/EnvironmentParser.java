@@ -111,8 +111,8 @@ final class EnvironmentParser {
 
   private static void read(
       String key, Directive<?> directive, String value, Consumer<SourceLine> consumer) {
-    if (directive.sensitive() && value.isEmpty()) {
-      // Compose passes an unset ${VARIABLE} on as empty, which must not erase a file's password.
+    if ((directive.sensitive() || directive == Directives.ACLFILE) && value.isEmpty()) {
+      // Compose passes an unset ${VARIABLE} on as empty, which must not erase a file's passwords.
       return;
     }
     String text = directive.sensitive() ? key : key + "=" + value;

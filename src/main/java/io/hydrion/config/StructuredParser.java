@@ -37,6 +37,9 @@ public final class StructuredParser {
   private final Consumer<SourceLine> consumer;
   private int values;
 
+  /** Whether the current directive takes words such as the password True or the rule on. */
+  private boolean keepsBooleans;
+
   private StructuredParser(String file, JsonParser in, Consumer<SourceLine> consumer) {
     this.file = file;
     this.in = in;
@@ -113,6 +116,9 @@ public final class StructuredParser {
   private void parseDirective(String name) throws IOException {
     int line = in.currentTokenLocation().getLineNr();
     Directive<?> directive = Directive.find(name);
+    keepsBooleans =
+        directive == Directives.USER
+            || (directive != null && directive.kind() instanceof Kind.Text);
     JsonToken token = in.nextToken();
     if (token == JsonToken.START_ARRAY && directive != null && directive.statement()) {
       while (in.nextToken() != JsonToken.END_ARRAY) {
@@ -129,14 +135,7 @@ public final class StructuredParser {
       emit(name, line, statementWords(name, directive));
     } else {
       List<String> words = new ArrayList<>();
-      if (token != null
-          && token.isBoolean()
-          && directive != null
-          && directive.kind() instanceof Kind.Text) {
-        words.add(in.getText()); // a password such as True must not become yes
-      } else {
-        addValue(words, directive != null && directive.multiArgument());
-      }
+      addValue(words, directive != null && directive.multiArgument());
       emit(name, line, words.isEmpty() ? List.of("") : words);
     }
   }
@@ -174,8 +173,8 @@ public final class StructuredParser {
           addValue(words, split);
         }
       }
-      case VALUE_TRUE -> words.add("yes");
-      case VALUE_FALSE -> words.add("no");
+      case VALUE_TRUE -> words.add(keepsBooleans ? in.getText() : "yes");
+      case VALUE_FALSE -> words.add(keepsBooleans ? in.getText() : "no");
       case VALUE_NULL -> words.add("");
       case VALUE_STRING, VALUE_NUMBER_INT, VALUE_NUMBER_FLOAT -> addText(words, split);
       case null, default -> throw fault(null, "a value is missing");

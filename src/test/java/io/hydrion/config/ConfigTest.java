@@ -328,6 +328,21 @@ class ConfigTest {
   }
 
   @Test
+  void yaml_rulesOnAndOff_areTakenLiterally() throws Exception {
+    Config config = builder("a.yaml", "user: {alice: [on, '~*'], default: off}").build();
+    assertThat(new Settings(config).userStatements())
+        .extracting(UserStatement::rules)
+        .containsExactly(List.of("on", "~*"), List.of("off"));
+  }
+
+  @Test
+  void emptyVariable_doesNotRemoveTheAclFile() throws Exception {
+    Config config =
+        builder("a.conf", "aclfile users.acl").environment(Map.of("HYDRION_ACLFILE", "")).build();
+    assertThat(new Settings(config).get(Directives.ACLFILE)).isEqualTo("users.acl");
+  }
+
+  @Test
   void yaml_errors_nameFileAndLine() throws Exception {
     assertThat(fault(builder("a.yml", "port: 1\ntimeout: x\n")).report("x"))
         .contains("at line 2 of " + directory.resolve("a.yml"), ">>> 'timeout x'");
