@@ -11,11 +11,15 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.hydrion.config.Config;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.Directives;
+import io.hydrion.engine.Server;
 import io.hydrion.testing.Descriptors;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.io.FileDisk;
+import io.hydrion.util.time.Clock;
+import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -289,6 +293,7 @@ class EmbeddingTest {
     server.close();
     server.close();
     assertThatThrownBy(() -> client.call("PING")).isInstanceOf(IllegalStateException.class);
+    assertThatThrownBy(() -> server.client().get("k")).isInstanceOf(IllegalStateException.class);
   }
 
   @Test
@@ -367,6 +372,30 @@ class EmbeddingTest {
     try (Hydrion server = Hydrion.start(config)) {
       server.client().set("k", "v");
       Thread.currentThread().interrupt();
+    }
+    assertThat(Thread.interrupted()).isTrue();
+    try (Hydrion server = Hydrion.start(config)) {
+      assertThat(server.client().get("k")).isEqualTo("v");
+    }
+  }
+
+  @Test
+  void close_thatIsInterruptedWhileItSaves_savesTheKeys(@TempDir Path directory) {
+    Config config = Config.builder().port(0).dir(directory).set("save", "3600 1").build();
+    Thread closer = Thread.currentThread();
+    FileDisk disk =
+        new FileDisk() {
+          @Override
+          public Output create(Path file) throws IOException {
+            if (file.toString().endsWith(".rdb")) {
+              closer.interrupt();
+            }
+            return super.create(file);
+          }
+        };
+    try (Hydrion server =
+        new Hydrion(Server.start(config, Clock.system(), Server.randomGenerator(), disk, null))) {
+      server.client().set("k", "v");
     }
     assertThat(Thread.interrupted()).isTrue();
     try (Hydrion server = Hydrion.start(config)) {

@@ -562,15 +562,7 @@ public final class Server implements AutoCloseable {
       return;
     }
     closed = true;
-    // An interrupted thread cannot write files, so the final snapshot would be lost.
-    boolean wasInterrupted = Thread.interrupted();
-    try {
-      closeParts();
-    } finally {
-      if (wasInterrupted) {
-        Thread.currentThread().interrupt();
-      }
-    }
+    Uninterruptibles.runOnNewThread("hydrion-close", this::closeParts);
   }
 
   private void closeParts() {

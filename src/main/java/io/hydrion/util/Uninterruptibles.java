@@ -1,5 +1,8 @@
 package io.hydrion.util;
 
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+
 /** Waits that cannot be interrupted: an interrupt is restored once the wait has ended. */
 public final class Uninterruptibles {
   private Uninterruptibles() {}
@@ -23,6 +26,21 @@ public final class Uninterruptibles {
           wait.run();
           return wait;
         });
+  }
+
+  /**
+   * Runs a task on a new thread, which the caller's interrupts do not reach, and waits for its end.
+   * An interrupt would close the files that the task writes. Throws what the task throws.
+   */
+  public static void runOnNewThread(String name, Runnable task) {
+    FutureTask<?> future = new FutureTask<>(task, name);
+    run(Thread.ofPlatform().name(name).start(future)::join);
+    if (future.state() == Future.State.FAILED) {
+      if (future.exceptionNow() instanceof Error error) {
+        throw error;
+      }
+      throw (RuntimeException) future.exceptionNow();
+    }
   }
 
   /** Waits for a result, starting over when interrupted. */

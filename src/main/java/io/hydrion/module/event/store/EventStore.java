@@ -596,6 +596,14 @@ public final class EventStore implements Closeable {
       return;
     }
     isClosed = true;
+    try {
+      Uninterruptibles.runOnNewThread("event-close", this::closeParts);
+    } catch (UncheckedIOException e) {
+      throw e.getCause();
+    }
+  }
+
+  private void closeParts() {
     Thread running = thread;
     if (running != null) {
       appender.stop();
@@ -608,6 +616,8 @@ public final class EventStore implements Closeable {
       subscriptions.close();
       threads.stop();
       writer.close();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 

@@ -614,6 +614,28 @@ class EventStoreTest {
   }
 
   @Test
+  void library_closeOnAnInterruptedThread_syncsAndAnswersAllAppends(@TempDir Path directory)
+      throws IOException {
+    for (int synced : new int[] {0, 100}) {
+      EventStore store = EventStore.open(directory, SyncPolicy.async(Duration.ofHours(1), 1 << 20));
+      List<CompletableFuture<AppendResult>> appends = new ArrayList<>();
+      for (int i = 0; i < synced; i++) {
+        appends.add(store.appendSync("a", TestStore.event("", "x"), ANY_VERSION));
+      }
+      store.append("a", TestStore.event("", "x"), ANY_VERSION).join();
+
+      Thread.currentThread().interrupt();
+      try {
+        store.close();
+      } finally {
+        assertThat(Thread.interrupted()).isTrue();
+      }
+
+      assertThat(appends).allSatisfy(append -> assertThat(append).isCompleted());
+    }
+  }
+
+  @Test
   void library_closedStore_appendsNothing() throws IOException {
     test.store.close();
     assertThat(test.refusal(test.store.append("a", TestStore.event("1", ""), -1)))
