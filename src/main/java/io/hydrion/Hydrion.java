@@ -97,10 +97,19 @@ public final class Hydrion implements AutoCloseable {
    * the application may have left blocked or in a transaction.
    */
   private synchronized HydrionClient ownClient() {
-    if (ownClient == null) {
-      ownClient = newClient();
-    }
+    ownClient = connected(ownClient);
     return ownClient;
+  }
+
+  /** Creates a shared client on its first use, and connects it again if it has been closed. */
+  private HydrionClient connected(@Nullable HydrionClient shared) {
+    if (shared == null) {
+      return newClient();
+    }
+    if (shared.isClosed() && !server.isStopRequested()) {
+      shared.reset();
+    }
+    return shared;
   }
 
   Engine engine() {
@@ -122,11 +131,12 @@ public final class Hydrion implements AutoCloseable {
     }
   }
 
-  /** A client shared by all callers; {@link #newClient} creates a separate one. */
+  /**
+   * A client shared by all callers; {@link #newClient} creates a separate one. If it has been
+   * closed, for example by CLIENT KILL, this method gives it a new connection.
+   */
   public synchronized HydrionClient client() {
-    if (client == null) {
-      client = newClient();
-    }
+    client = connected(client);
     return client;
   }
 

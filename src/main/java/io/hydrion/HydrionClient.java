@@ -57,9 +57,21 @@ public final class HydrionClient implements AutoCloseable {
 
   private synchronized void connect() {
     worker = backend.newWorker();
+    LocalConnection.User user =
+        new LocalConnection.User() {
+          @Override
+          public void send(byte[] pushed) {
+            take(pushed);
+          }
+
+          @Override
+          public boolean isBusy() {
+            return true; // exempt from the idle timeout, since this client does not reconnect
+          }
+        };
     connection =
         new LocalConnection(
-            backend, worker, tasks::add, "in-process:0", "in-process:0", true, this::take);
+            backend, worker, tasks::add, "in-process:0", "in-process:0", true, user);
     closed = false;
   }
 
@@ -82,7 +94,7 @@ public final class HydrionClient implements AutoCloseable {
 
   /** Runs a command; see {@link #call(String...)}. */
   public synchronized @Nullable Object call(byte[]... arguments) {
-    if (closed || connection.session().isClosing()) {
+    if (isClosed()) {
       throw new IllegalStateException("the client is closed");
     }
     ByteBuffer request = encode(arguments);
@@ -232,6 +244,11 @@ public final class HydrionClient implements AutoCloseable {
     while (message != null && !messages.offer(message)) {
       messages.poll();
     }
+  }
+
+  /** Whether the client has been closed, by its owner or by a command such as CLIENT KILL. */
+  boolean isClosed() {
+    return closed || connection.session().isClosing();
   }
 
   /** Replaces the connection with a new one, even if it is blocked or has been closed. */

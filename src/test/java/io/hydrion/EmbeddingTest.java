@@ -404,6 +404,41 @@ class EmbeddingTest {
   }
 
   @Test
+  @Integration
+  void idleTimeout_closesSockets_butNoInProcessClient() {
+    try (LocalDeployment servers = LocalDeployment.builder().directives("timeout 60").start();
+        HydrionClient client = servers.primary().newClient();
+        Jedis jedis = new Jedis("localhost", servers.primary().port())) {
+      client.set("k", "v");
+      jedis.clientSetname("socket");
+      servers.advanceClock(Duration.ofHours(1));
+      await()
+          .until(
+              () ->
+                  !Bytes.string((byte[]) servers.primary().client().call("CLIENT", "LIST"))
+                      .contains("name=socket"));
+      assertThat(client.get("k")).isEqualTo("v");
+    }
+  }
+
+  @Test
+  void sharedClient_andTheStoreOfANode_workAgainAfterTheyWereKilled() {
+    try (LocalDeployment servers = LocalDeployment.builder().shards(1).start();
+        HydrionClient killer = servers.primary().newClient()) {
+      Hydrion node = servers.primary();
+      node.store().set(Bytes.of("k"), Bytes.of("v"));
+      node.client().call("PING");
+
+      killer.call("CLIENT", "KILL", "TYPE", "normal");
+
+      assertThat(node.store().get(Bytes.of("k"))).asString().isEqualTo("v");
+      assertThat(node.client().get("k")).isEqualTo("v");
+      node.client().close();
+      assertThat(node.client().get("k")).isEqualTo("v");
+    }
+  }
+
+  @Test
   void serverWithDir_savesOnlyOnceSaveHasBeenSet(@TempDir Path directory) {
     Config config = Config.builder().port(0).dir(directory).build();
     try (Hydrion server = Hydrion.start(config)) {
