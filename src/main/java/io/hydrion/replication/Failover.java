@@ -2,6 +2,7 @@ package io.hydrion.replication;
 
 import io.hydrion.execution.state.Pause;
 import io.hydrion.util.time.Clock;
+import java.io.IOException;
 import java.util.Optional;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
@@ -13,6 +14,11 @@ import org.slf4j.LoggerFactory;
  * replica. Writes are postponed meanwhile. Thread-safe.
  */
 public final class Failover {
+  /*
+   * The monitor of Replication guards the role. It is held while the state and the role change
+   * together, and is taken before this object's. The link's thread takes only this object's,
+   * because a change of role waits for that thread.
+   */
   private static final Logger LOG = LoggerFactory.getLogger(Failover.class);
   private static final long WAIT_NANOS = 1_000_000;
 
@@ -20,7 +26,10 @@ public final class Failover {
   public enum State {
     NONE("no-failover"),
     WAITING("waiting-for-sync"),
-    HANDING_OVER("failover-in-progress");
+    HANDING_OVER("failover-in-progress"),
+
+    /** The target has been told to take over, and only its answer shows whether it has. */
+    REQUESTED("failover-in-progress");
 
     private final String text;
 
@@ -77,49 +86,64 @@ public final class Failover {
   }
 
   /**
-   * Aborts the failover; this server stays or becomes a primary.
+   * Aborts the failover, unless the target may already have taken over. This server stays or
+   * becomes a primary.
    *
-   * @return false if there was nothing to abort
+   * @return the error reply; null on success
    */
-  public boolean abort() {
-    return abort("Failover manually aborted");
+  public @Nullable String abort() {
+    return switch (abort("Failover manually aborted", false)) {
+      case NONE -> "ERR No failover in progress.";
+      case REQUESTED -> "ERR FAILOVER cannot be aborted: the target may already have taken over.";
+      case WAITING, HANDING_OVER -> null;
+    };
   }
 
-  private boolean abort(String reason) {
-    State before;
-    synchronized (this) {
-      before = state;
-      state = State.NONE;
-    }
-    if (before == State.HANDING_OVER) {
-      replication.lead();
-    }
-    if (before != State.NONE) {
+  /**
+   * Aborts the failover, and returns the state that it was in.
+   *
+   * @param hasFailed whether to abort it even in the state {@link State#REQUESTED}
+   */
+  private State abort(String reason, boolean hasFailed) {
+    synchronized (replication) {
+      State before;
+      synchronized (this) {
+        before = state;
+        if (before == State.NONE || (before == State.REQUESTED && !hasFailed)) {
+          return before;
+        }
+        state = State.NONE;
+      }
+      if (before != State.WAITING) {
+        replication.lead();
+      }
       LOG.warn(reason);
       pause.releaseWrites();
+      return before;
     }
-    return before != State.NONE;
   }
 
   private void run(@Nullable Replica target, long timeoutMillis, boolean isForced) {
     try {
       Replica next = await(target, timeoutMillis, isForced);
-      synchronized (this) {
-        if (!isWaiting()) {
-          return; // the failover was aborted
+      synchronized (replication) {
+        synchronized (this) {
+          if (!isWaiting()) {
+            return; // the failover was aborted
+          }
+          state = next == null ? State.NONE : State.HANDING_OVER;
         }
-        state = next == null ? State.NONE : State.HANDING_OVER;
+        if (next == null) {
+          LOG.warn("Failover has timed out");
+          pause.releaseWrites();
+          return;
+        }
+        LOG.info("Failover target is {}:{}", next.address(), next.port());
+        replication.failOverTo(next.address(), next.port());
       }
-      if (next == null) {
-        LOG.warn("Failover has timed out");
-        pause.releaseWrites();
-        return;
-      }
-      LOG.info("Failover target is {}:{}", next.address(), next.port());
-      replication.failOverTo(next.address(), next.port());
     } catch (RuntimeException | Error e) {
       LOG.error("Failover has failed", e);
-      abort();
+      abort("Failover aborted", true);
     }
   }
 
@@ -162,16 +186,29 @@ public final class Failover {
     return state == State.WAITING && Thread.currentThread().equals(latest);
   }
 
+  /**
+   * Called just before the target is told to take over.
+   *
+   * @throws IOException if the failover has been aborted, so that the target must not be told
+   */
+  synchronized void beginRequest() throws IOException {
+    if (state != State.HANDING_OVER) {
+      throw new IOException("the failover has been aborted");
+    }
+    state = State.REQUESTED;
+  }
+
   /** Called when the replica has taken over, or has refused to. */
   synchronized void ended(boolean worked) {
-    if (state != State.HANDING_OVER) {
+    if (state == State.NONE) {
       return;
     }
     if (worked) {
       state = State.NONE;
       pause.releaseWrites();
     } else { // abort on another thread, because aborting waits for the calling thread to end
-      new Thread(() -> abort("Failover target rejected psync request"), "hydrion-failover").start();
+      new Thread(() -> abort("Failover target rejected psync request", true), "hydrion-failover")
+          .start();
     }
   }
 }

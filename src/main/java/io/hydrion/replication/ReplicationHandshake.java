@@ -217,6 +217,9 @@ final class ReplicationHandshake {
     }
     String next = mayResume ? Long.toString(history.offset() + 1) : "-1";
     LOG.info("Trying a partial resynchronization (request {}:{}).", id, next);
+    if (handsOver) {
+      replication.failover().beginRequest();
+    }
     String reply = handsOver ? ask("PSYNC", id, next, "FAILOVER") : ask("PSYNC", id, next);
     String[] words = reply.split(" ");
     if (words[0].equals("+CONTINUE")) {

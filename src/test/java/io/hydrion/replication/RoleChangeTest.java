@@ -9,10 +9,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.state.Pause;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.RawSocket;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
+import java.lang.management.ThreadInfo;
 import java.nio.file.Path;
+import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -88,6 +92,67 @@ class RoleChangeTest {
     assertThat(replica.call("CLIENT", "UNPAUSE")).isEqualTo(OK);
     soon().until(() -> info(primary, "master_failover_state").equals("no-failover"));
     assertThat(replica.call("INCR", "a")).isEqualTo(":2\r\n");
+  }
+
+  @Test
+  void abortJustAsTheReplicaHasCaughtUp_keepsTheRolesAndLaterWrites() throws Exception {
+    fallBehind();
+    assertThat(primary.call("FAILOVER")).isEqualTo(OK);
+    Replication replication = TestServers.engine(first).replication();
+    Thread failover;
+    // A change of role needs this monitor, so the failover's thread stops just before it.
+    synchronized (replication) {
+      assertThat(replica.call("CLIENT", "UNPAUSE")).isEqualTo(OK);
+      long self = Thread.currentThread().threadId();
+      failover = soon().until(() -> blockedBy(self), Optional::isPresent).orElseThrow();
+      replication.failover().abort();
+      assertThat(primary.call("INCR", "a")).isEqualTo(":2\r\n");
+    }
+    failover.join();
+    assertThat(info(primary, "role")).isEqualTo("master");
+    assertThat(primary.call("WAIT", "1", "0")).isEqualTo(":1\r\n");
+    assertThat(replica.call("GET", "a")).isEqualTo("$1\r\n2\r\n");
+  }
+
+  private static Optional<Thread> blockedBy(long ownerId) {
+    return Thread.getAllStackTraces().keySet().stream()
+        .filter(
+            thread -> {
+              ThreadInfo about =
+                  ManagementFactory.getThreadMXBean().getThreadInfo(thread.threadId());
+              return about != null && about.getLockOwnerId() == ownerId;
+            })
+        .findAny();
+  }
+
+  @Test
+  void abortOnceTheReplicaHasBeenToldToTakeOver_isRefused() throws IOException {
+    synchronized (TestServers.engine(second).replication()) {
+      assertThat(primary.call("FAILOVER")).isEqualTo(OK);
+      soon().until(() -> replica.call("CLIENT", "LIST").contains("cmd=psync"));
+      assertThat(primary.call("FAILOVER", "ABORT")).startsWith("-ERR");
+      assertThat(info(primary, "master_failover_state")).isEqualTo("failover-in-progress");
+    }
+    awaitLink(primary);
+    assertThat(info(replica, "role")).isEqualTo("master");
+    assertThat(primary.call("INCR", "a")).startsWith("-READONLY");
+  }
+
+  @Test
+  void abortBeforeTheReplicaHasAnswered_keepsTheRoles() throws IOException {
+    // The handshake begins with PING, which the pause postpones.
+    assertThat(replica.call("CLIENT", "PAUSE", "1000000", "ALL")).isEqualTo(OK);
+    assertThat(
+            primary.call(
+                "FAILOVER", "TO", "127.0.0.1", "" + second.port(), "FORCE", "TIMEOUT", "1"))
+        .isEqualTo(OK);
+    Pause pause = TestServers.engine(second).context().pause();
+    soon().until(() -> pause.postponedCount() == 1);
+    assertThat(primary.call("FAILOVER", "ABORT")).isEqualTo(OK);
+    pause.end();
+    assertThat(primary.call("INCR", "a")).isEqualTo(":1\r\n");
+    assertThat(primary.call("WAIT", "1", "0")).isEqualTo(":1\r\n");
+    assertThat(info(replica, "role")).isEqualTo("slave");
   }
 
   @Test

@@ -511,7 +511,7 @@ public final class ReplicationCommands {
     FailoverOptions options = new FailoverOptions();
     String error = options.parse(request);
     if (error == null && options.aborts) {
-      error = failover.abort() ? null : "ERR No failover in progress.";
+      error = failover.abort();
     } else if (error == null) {
       error = options.refuse(replication);
       if (error == null
