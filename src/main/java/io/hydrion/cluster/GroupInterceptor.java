@@ -133,7 +133,7 @@ final class GroupInterceptor extends ClusterInterceptor {
   private @Nullable String route(Request request, TopologyView view) {
     Node primary = view.topology().owner(0);
     if (request.command().has(CommandTrait.BINDS_CONNECTION)) {
-      return null; // subscriptions run locally, since replicas also receive messages and events
+      return null; // replicas also receive messages, and fetch events from the primary
     } else if (isOutdated(request, view)) {
       return OUTDATED;
     }

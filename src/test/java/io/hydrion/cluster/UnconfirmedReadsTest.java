@@ -24,6 +24,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -142,6 +143,22 @@ class UnconfirmedReadsTest {
     group.second.client().call("CLIENT", "UNPAUSE");
     assertThat(run("KEYS *")).isEqualTo("[key]");
     assertThat(run("EVENT.READ events")).contains("old", "new");
+  }
+
+  /** A replica's own log may have events that the group has lost, as after a demotion. */
+  @Test
+  void subscriptionOnAReplica_getsOnlyWhatThePrimaryShows() throws Exception {
+    try (HttpClient http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build()) {
+      for (String path : List.of("/subscribe/streams/events", "/subscribe/all")) {
+        URI uri = URI.create("http://127.0.0.1:" + group.second.httpPort() + path);
+        try (Stream<String> lines =
+            http.send(HttpRequest.newBuilder(uri).build(), BodyHandlers.ofLines()).body()) {
+          assertThat(lines.filter(line -> line.contains("{")).findFirst().orElseThrow())
+              .as(path)
+              .contains("UNCONFIRMED");
+        }
+      }
+    }
   }
 
   private static String transact(Jedis client, String... commands) {

@@ -1,6 +1,5 @@
 package io.hydrion.module.event.command;
 
-import static io.hydrion.config.Directives.CLUSTER_WITNESS;
 import static io.hydrion.execution.metrics.MetricFamily.gauge;
 
 import io.hydrion.cluster.agent.Watchdog;
@@ -79,7 +78,7 @@ public final class EventModule implements ServerModule {
                   events,
                   migrations,
                   cluster,
-                  context.environment().settings().get(CLUSTER_WITNESS));
+                  context.environment().settings().isReplicationGroup());
           events.setPeers(streams);
           context.environment().timers().every(POLL_MILLIS, streams::poll);
           return streams;

@@ -12,6 +12,7 @@ import io.hydrion.module.event.segment.DiskHealth;
 import io.hydrion.module.event.store.EventStore;
 import io.hydrion.module.event.store.StorePeers;
 import io.hydrion.module.event.store.StoreReplication;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import java.io.IOException;
 import java.util.BitSet;
@@ -31,7 +32,7 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
   private final EventService events;
   private final Supplier<@Nullable SlotMigrations> migrations;
   private final Cluster cluster;
-  private final boolean isWitness;
+  private final boolean isReplicationGroup;
 
   /**
    * The hash slots of all event streams found before position {@link #scanned}. Guarded by this.
@@ -50,11 +51,11 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
       EventService events,
       Supplier<@Nullable SlotMigrations> migrations,
       Cluster cluster,
-      boolean isWitness) {
+      boolean isReplicationGroup) {
     this.events = events;
     this.migrations = migrations;
     this.cluster = cluster;
-    this.isWitness = isWitness;
+    this.isReplicationGroup = isReplicationGroup;
   }
 
   @Override
@@ -83,8 +84,8 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
   }
 
   @Override
-  public boolean isWitness() {
-    return isWitness;
+  public boolean defersToPrimary() {
+    return isReplicationGroup && !owns(Bytes.EMPTY);
   }
 
   @Override

@@ -13,10 +13,10 @@ public interface StorePeers {
   boolean serves(byte[] stream);
 
   /**
-   * Whether this store stays empty because its node is a witness, which only votes. One other store
-   * then owns all event streams.
+   * Whether this node is in a replication group, and is not its primary. The primary's store then
+   * decides which event has which position. This one may be empty, or have events that were lost.
    */
-  default boolean isWitness() {
+  default boolean defersToPrimary() {
     return false;
   }
 

@@ -202,7 +202,7 @@ public final class StoreReads {
       return new Start(which, 0);
     } else if (stream == null) {
       StreamRouter router = store.router;
-      long end = router != null && router.isWitness() ? router.primaryEnd() : store.end();
+      long end = router != null && router.defersToPrimary() ? router.primaryEnd() : store.end();
       return new Start(which.from(end), 0);
     }
     StreamVersions versions = store.versions(stream);
@@ -270,23 +270,22 @@ public final class StoreReads {
 
   /**
    * Returns the event source for a live subscription. Positions are local to one store, so a
-   * subscription by position reads only this store. A witness node has no events, and asks its
-   * primary.
+   * subscription by position reads only this store or, in a replication group, the current
+   * primary's.
    */
   private EventFeed.Source liveSource(Start start) {
     String stream = start.which.stream();
     StreamRouter router = store.router;
-    if (stream == null && router != null && router.isWitness()) {
-      return (which, most) ->
-          memory.read(true, reader, limit -> router.primaryPage(which, most, limit));
+    if (stream != null) {
+      return new StreamDeletions(store, stream, source(stream), start.deletedBefore);
     }
-    return stream == null
-        ? (which, most) ->
-            memory.read(
+    return (which, most) ->
+        router != null && router.defersToPrimary()
+            ? memory.read(true, reader, limit -> router.primaryPage(which, most, limit))
+            : memory.read(
                 false,
                 reader,
-                limit -> store.reader.pageWithDeletions(which, most, limit, record -> true))
-        : new StreamDeletions(store, stream, source(stream), start.deletedBefore);
+                limit -> store.reader.pageWithDeletions(which, most, limit, record -> true));
   }
 
   private EventFeed.Source source(@Nullable String stream) {

@@ -62,8 +62,8 @@ final class StreamRouter {
   private static final byte FOLLOW = 6;
 
   /**
-   * The operation code with which a witness node requests the next page, including deletions, for a
-   * subscription to all events.
+   * The operation code with which a replica or witness requests the next page, including deletions,
+   * for a subscription to all events.
    */
   private static final byte TAIL = 7;
 
@@ -196,8 +196,8 @@ final class StreamRouter {
         ask(stream, question(READ, bytesMax, which, most, stream.length).put(stream).array()));
   }
 
-  boolean isWitness() {
-    return peers.isWitness();
+  boolean defersToPrimary() {
+    return peers.defersToPrimary();
   }
 
   /**
@@ -380,7 +380,10 @@ final class StreamRouter {
         case FOLLOW -> limited(in.getLong(), answerStep(reader::pageWithDeletions, in, memory));
         case NAMES -> limited(in.getLong(), answerStep(reader::pageOfNames, in, memory));
         case TAIL -> limited(in.getLong(), answerTail(in, memory));
-        case END -> message(DONE, 8).putLong(reader.end()).array();
+        case END -> {
+          requirePrimary();
+          yield message(DONE, 8).putLong(reader.end()).array();
+        }
         case VERSIONS -> {
           StreamVersions versions = reader.versions(served(in));
           yield message(DONE, 40)
@@ -483,7 +486,14 @@ final class StreamRouter {
     }
   }
 
+  private void requirePrimary() {
+    if (peers.defersToPrimary()) {
+      throw new ElsewhereException();
+    }
+  }
+
   private byte[] answerTail(ByteBuffer in, ReadMemory memory) throws IOException {
+    requirePrimary();
     long from = in.getLong();
     int most = in.getInt();
     Selection which = rules(in).from(from);
