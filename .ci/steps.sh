@@ -10,6 +10,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 logs=$root/target/ci
 java_home=$(./hydrion java-home)
+background=()
 
 # The script's first comment is its help, and names its steps in their order.
 usage() {
@@ -139,9 +140,16 @@ run_step() {
   after_step "$((SECONDS - began))"
 }
 
+run_background() {
+  local each
+  renice -n 19 -p "$BASHPID" >/dev/null
+  for each in "${background[@]}"; do run_step "$each"; done
+}
+
 # Runs the steps that are named, or all, up to the first that fails, unless $keep_going is set.
-# Those in $background share the cores with the steps after them.
-# The script defines after_step, which is called with the seconds that $step has taken.
+# In a run of all, the steps in $background run one after another at the lowest priority, beside the steps that follow the first of them.
+# The script defines after_step, which is called with the seconds that $step has taken. The function that
+# $after_run names is called at the end, with the named steps.
 run_steps() {
   local step steps=("$@")
   [ $# -gt 0 ] || steps=("${all_steps[@]}")
@@ -149,14 +157,15 @@ run_steps() {
   mkdir -p "$logs"
   touch "$work/counts"
   for step in "${steps[@]}"; do
-    if [ $# -eq 0 ] && [[ " ${background:-} " == *" $step "* ]]; then
-      (renice -n 19 -p "$BASHPID" >/dev/null && run_step "$step") &
-    else
+    if [ $# -gt 0 ] || [[ " ${background[*]} " != *" $step "* ]]; then
       run_step "$step"
+    elif [ "$step" = "${background[0]}" ]; then
+      run_background &
     fi
     [ -n "${keep_going:-}" ] || has_no_failure || break
   done
   wait
+  "${after_run:-true}" "$@"
   printf '\n%d minutes\n%s\n' "$(((SECONDS + 30) / 60))" "$(totals)"
   has_no_failure
 }

@@ -19,14 +19,13 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # .ci/run for a push. Else .ci/nightly, in parts that each fit into a job's six hours.
+        # For a push, the steps of .ci/run in four parts; its step lint checks that none is missing. Otherwise .ci/nightly.
         command: >-
-          ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '["run"]' ||
-          '["nightly load lincheck gpu speed", "nightly random", "nightly frameworks sql-tools fuzz", "nightly soak kills histories workers",
-          "nightly container hosts compose kubernetes old-cpu", "nightly windows arm jcstress",
-          "nightly tcl tcl-long tcl-engines tcl-tls tcl-group"]') }}
+          ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') &&
+          '["run verify lint chart gpu fuzz-corpus benchmarks", "run integration", "run tcl tcl-own kills histories workers",
+          "run docs newcomer image library spring plugin"]' || '["nightly"]') }}
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ matrix.command == 'run' && 90 || 360 }}
+    timeout-minutes: ${{ matrix.command == 'nightly' && 360 || 60 }}
     container: # the scripts take their programs from Debian
       image: debian:bookworm
       options: --init --privileged
@@ -45,7 +44,7 @@ jobs:
         with:
           init-shell: none
       - run: git config --global --add safe.directory "$PWD" && .ci/${{ matrix.command }}
-      - if: failure() || matrix.command != 'run'
+      - if: failure() || matrix.command == 'nightly'
         uses: actions/upload-artifact@v4
         with:
           name: logs-${{ strategy.job-index }}

@@ -88,4 +88,5 @@ def main():
         fail(f"more than {a.max_loss:g} % slower: {', '.join(losses)}")
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -4,13 +4,27 @@ Threads that share one server are measured beside as many threads with a server 
 The ratio of the two is the efficiency. There are no sockets, so no load generator takes a core away.
 Each thread needs about 0.6 GiB of memory."""
 import argparse
+import collections
+import contextlib
 import fnmatch
 import os
-import pathlib
+import signal
 import subprocess
 import tempfile
 
 from common import ROOT, VALUE_BYTES, fail, median, rate_text, report, say, spread, table
+from compare import build, export
+
+HARNESS = "benchmarks/lib/ThreadScaling.java"
+
+# The bounds of --check. Between distant cores, no lock reaches the efficiency, so an earlier commit is the measure there.
+NEAR_NS, EFFICIENCY_MIN = 100, 0.7
+# Two starts of one build differ by up to this much, so a smaller loss cannot be told from none.
+THROUGHPUT_MIN = 0.85
+LAUNCHES_MAX = 3
+
+# Commands per second of one thread, of all in one server, and of all in separate ones; the core-to-core latency in nanoseconds.
+Round = collections.namedtuple("Round", "one together apart latency", defaults=[None])
 
 
 def step(kind, command, *last):
@@ -45,18 +59,77 @@ CASES = {
 }
 
 
-def measure(java, threads, steps, a):
-    """For each round, the commands per second of one thread, of all in one server, and of all in separate ones,
-    and then the core-to-core latency in nanoseconds."""
+@contextlib.contextmanager
+def launch(java, checkout, threads, steps, a):
+    """Starts the harness of a checkout. Yields a function that runs its next round; between rounds, the process is stopped if --check is given."""
     flags = ["-XX:+UseG1GC", "-XX:MaxRAMPercentage=70", f"-Xmn{8 * threads}m", "-XX:+UseCompactObjectHeaders",
              "--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow"]
-    with tempfile.TemporaryDirectory(prefix="bench-threads-") as folder:
-        done = subprocess.run([java, *flags, f"-Djava.io.tmpdir={folder}", "-cp", ROOT / "target" / "hydrion.jar",
-                               pathlib.Path(__file__).with_name("ThreadScaling.java"),
-                               str(threads), str(a.rounds), str(int(a.seconds * 1000)), *steps], capture_output=True, text=True)
-    if done.returncode:
-        fail(done.stderr[-2000:])
-    return [list(map(int, line.split()[1:])) for line in done.stdout.splitlines() if line.startswith("rates ")]
+    with tempfile.TemporaryDirectory(prefix="bench-threads-") as folder, tempfile.TemporaryFile("w+") as errors:
+        process = subprocess.Popen([java, *flags, f"-Djava.io.tmpdir={folder}", "-cp", checkout / "target" / "hydrion.jar", checkout / HARNESS,
+                                    str(threads), str(a.rounds), str(int(a.seconds * 1000)), *steps], stdout=subprocess.PIPE, stderr=errors, text=True)
+
+        def next_round():
+            process.send_signal(signal.SIGCONT)
+            line = next((line for line in process.stdout if line.startswith("rates ")), None)
+            if line is None:
+                errors.seek(0)
+                fail(errors.read()[-2000:])
+            if a.check:  # this spoils only the next measurement of one thread, which the check does not use
+                process.send_signal(signal.SIGSTOP)
+            return Round(*map(int, line.split()[1:]))
+
+        try:
+            yield next_round
+        finally:
+            process.kill()
+            process.wait()
+
+
+def compare_rounds(java, baseline, threads, steps, a):
+    """One launch of this checkout and of the baseline, whose rounds alternate. Returns the efficiencies of the rounds
+    on near cores, and the throughputs in one server relative to the baseline's on distant ones."""
+    near, far = [], []
+    source = (baseline / HARNESS).read_text()
+    has_case = all(f'"{step.partition("=")[0]}"' in source for step in steps)
+    with contextlib.ExitStack() as stack:
+        ours = stack.enter_context(launch(java, ROOT, threads, steps, a))
+        theirs, previous = None, ours()
+        for _ in range(a.rounds - 1):
+            before = None
+            if has_case and previous.latency >= NEAR_NS:
+                theirs = theirs or stack.enter_context(launch(java, baseline, threads, steps, a))
+                before = theirs()
+            now = ours()
+            if now.latency < NEAR_NS:
+                near.append(now.together / now.apart)
+            elif before:  # the cores were distant before and after the baseline's round
+                far.append(now.together / before.together)
+            previous = now
+    return near, far
+
+
+def check(java, cases, counts, a):
+    baseline = export(a.check)
+    build(baseline)
+    rows, misses = [], []
+    for case in cases:
+        for threads in counts:
+            near, far = [], []
+            for _ in range(LAUNCHES_MAX):  # a JVM's speed differs from one start to the next; the rounds of all launches count
+                for rounds, more in zip((near, far), compare_rounds(java, baseline, threads, CASES[case], a)):
+                    rounds += more
+                holds = median(near or [1]) >= EFFICIENCY_MIN and median(far or [1]) >= THROUGHPUT_MIN
+                if holds:
+                    break
+            rows.append([case, threads, *(f"{spread(rounds)}, {len(rounds)} rounds" if rounds else "not measured" for rounds in (near, far))])
+            misses += [case] * (not holds)
+            say(f"{case:24} {threads} threads: efficiency {rows[-1][2]}; throughput {rows[-1][3]}")
+    body = (f"Below a core-to-core latency of {NEAR_NS} ns, the efficiency must reach {EFFICIENCY_MIN}. Above it, the throughput of one"
+            f" server must reach {THROUGHPUT_MIN} of the commit's, if that has the case.\n\n"
+            + table(["case", "threads", "efficiency on near cores", "relative throughput on distant cores"], rows))
+    report(f"How throughput scales with threads, beside commit {baseline.name}", [], body, a.out)
+    if misses:
+        fail(f"threads scale too badly: {', '.join(misses)}")
 
 
 def main():
@@ -66,7 +139,8 @@ def main():
     p.add_argument("--threads", type=int, action="append", help="may be repeated (2, 4, 8 and so on, up to the number of cores)")
     p.add_argument("--rounds", type=int, default=9)
     p.add_argument("--seconds", type=float, default=0.3, help="length of one measurement (0.3)")
-    p.add_argument("--min-efficiency", type=float, default=0, help="end with 1 if a case is below this")
+    p.add_argument("--check", metavar="COMMIT", help=f"end with 1 if an efficiency is below {EFFICIENCY_MIN} at a core-to-core latency"
+                   f" below {NEAR_NS} ns, or if one server is slower than in that commit at a higher latency")
     p.add_argument("--out", help="write the report there (default: results/threads.md after a run of all cases)")
     a = p.parse_intermixed_args()
     cases = [name for name in CASES if any(fnmatch.fnmatch(name, t) for t in a.pattern or "*")]
@@ -76,15 +150,17 @@ def main():
     if subprocess.run([ROOT / "hydrion", "build"]).returncode:
         fail("the build failed")
     java = subprocess.run([ROOT / "hydrion", "java-home"], capture_output=True, text=True).stdout.strip() + "/bin/java"
-    rows, misses = [], []
+    if a.check:
+        return check(java, cases, counts, a)
+    rows = []
     for case in cases:
         for threads in counts:
-            one, together, apart, latency = zip(*measure(java, threads, CASES[case], a))
+            with launch(java, ROOT, threads, CASES[case], a) as next_round:
+                one, together, apart, latency = zip(*(next_round() for _ in range(a.rounds)))
             efficiency = [x / y for x, y in zip(together, apart)]
             gains = [f"{median([x / y for x, y in zip(rates, one)]):.2f}" for rates in (together, apart)]
             efficiency_text, latency_text = spread(efficiency), f"{median(latency):.0f} ns"
             rows.append([case, threads, rate_text(median(one)), *gains, efficiency_text, latency_text])
-            misses += [f"{case} (core-to-core latency {latency_text})"] * (median(efficiency) < a.min_efficiency)
             say(f"{case:24} {threads} threads: efficiency {efficiency_text} at a core-to-core latency of {latency_text}")
     body = "\n\n".join([
         f"**Only {' and '.join(map(str, counts))} threads were measured**, on {cores} cores. Commands run from the bytes of requests to"
@@ -98,8 +174,6 @@ def main():
         "The `single` cases have no pipelines. Each command is a read of its own, and the reads are batched as in an event loop with 64"
         " ready clients: the log is written every 64 commands. `single-get-and-set-log` has four reads for each write."])
     report("How throughput scales with threads", [], body, a.out or not a.pattern)
-    if misses:
-        fail(f"efficiency below {a.min_efficiency:g}: {', '.join(misses)}")
 
 
 if __name__ == "__main__":
