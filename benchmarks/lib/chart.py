@@ -1,4 +1,4 @@
-"""Draws the README's chart from the committed reports. It measures nothing."""
+"""Draws the chart of benchmarks/README.md from the committed reports. It measures nothing."""
 import pathlib
 import re
 

@@ -17,6 +17,7 @@ CASES = {
     "500": Case(500),
     "50": Case(50),
     "500-paced": Case(500, rate=10_000),
+    "50-light": Case(50, rate=1_000),
     "500-log": Case(500, log=True),
     "5": Case(5),
     "50-4k": Case(50, size=4 << 10, keys=25_000),
@@ -82,7 +83,7 @@ def main():
         body = "\n\n".join([
             f"Each connection sends one command and waits: {READ_PERCENT} % GET, and the rest SET with a TTL. A case's name begins with its number of"
             " connections. There are a million keys of 200 bytes, or about 100 MB of the size in the name, at first without TTLs. `paced` sends 10,000 requests a"
-            " second, and `log` has the append log with `appendfsync everysec`, without rewrites.",
+            " second, `light` 1,000, and `log` has the append log with `appendfsync everysec`, without rewrites.",
             f"The servers share one core, and are measured alternately for {a.rounds} rounds of {ROUND_S} s, after {FIRST_WARM_S} s of warm-up for the first case and"
             f" {WARM_S} s for each other. The CPU ratio is {hydrion.label} over {other.label}: median (min–max) of the rounds. *In total*"
             " divides the sums of all rounds, so it also has the bursts of the JIT compiler and of defragmentation. The load generator is near its"

@@ -14,6 +14,8 @@ import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Checks the links and the quoted code in the documentation. The script src/test/docs/run runs the
@@ -101,11 +103,12 @@ class HandbookTest {
     }
   }
 
-  @Test
-  void springGuide_quotesTheExampleProject() throws IOException {
-    var quoted = EXAMPLE_CLASS.matcher(Files.readString(Path.of("docs/guides/spring.md")));
+  @ParameterizedTest
+  @CsvSource({"README.md, src/test/library", "docs/guides/spring.md, examples/spring-boot"})
+  void exampleOfATest_isQuotedFromAProjectThatRunsIt(Path page, Path project) throws IOException {
+    var quoted = EXAMPLE_CLASS.matcher(Files.readString(page));
     assertThat(quoted.find()).isTrue();
-    assertThat(Path.of("examples/spring-boot/src/test/java/example", quoted.group(2) + ".java"))
+    assertThat(project.resolve("src/test/java/example/" + quoted.group(2) + ".java"))
         .hasContent(quoted.group(1));
   }
 
