@@ -1,5 +1,7 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
+
 import io.hydrion.cluster.proxy.Proxy;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
@@ -34,6 +36,9 @@ final class AffectedClients {
   /** Whether this node was isolated at the previous periodic check, on the same thread. */
   private boolean wasIsolated;
 
+  /** When the paths to the other nodes were last checked, on the same thread. */
+  private long probedMillis;
+
   AffectedClients(
       Cluster cluster,
       ServerContext context,
@@ -45,6 +50,7 @@ final class AffectedClients {
     this.executor = executor;
     this.interceptor = interceptor;
     this.proxy = proxy;
+    probedMillis = context.clock().monotonicMillis();
   }
 
   /**
@@ -93,6 +99,15 @@ final class AffectedClients {
       redirectWaiting();
     }
     wasIsolated = isIsolated;
+  }
+
+  /** Ends the waits for a node that is cut off only from this one, and so is never replaced. */
+  void releaseIfUnreachable() {
+    long now = context.clock().monotonicMillis();
+    if (now - probedMillis >= context.settings().get(CLUSTER_NODE_TIMEOUT)) {
+      probedMillis = now;
+      proxy.disconnectUnreachable();
+    }
   }
 
   /** Redirects clients blocked on keys whose slots are now served elsewhere. */

@@ -161,6 +161,7 @@ public final class Cluster implements AutoCloseable {
 
     timers.every(LEASE_CHECK_MILLIS, clients::invalidateIfCutOff);
     timers.every(LEASE_CHECK_MILLIS, clients::releaseIfIsolated);
+    timers.every(LEASE_CHECK_MILLIS, clients::releaseIfUnreachable);
     timers.every(LEASE_CHECK_MILLIS, log::check);
     if (group
         // Only a sharded cluster keeps store and index definitions in the topology. A replication

@@ -91,6 +91,12 @@ public interface ForwardingTransport {
    */
   void forget(ClientOutput output);
 
+  /**
+   * Checks that a node is still reachable, if a connection to it has waited in silence since the
+   * last call. After two failures in a row, it is {@linkplain #disconnect disconnected}.
+   */
+  void probe(Node node);
+
   /** Closes the connections to a node; commands that wait on them get no reply. */
   void disconnect(Node node);
 }

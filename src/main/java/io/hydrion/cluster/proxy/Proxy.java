@@ -463,6 +463,13 @@ public final class Proxy {
     }
   }
 
+  /** Ends the wait for replies from nodes that the cluster reaches, but this node does not. */
+  public void disconnectUnreachable() {
+    if (transport != null) {
+      currentView.get().topology().nodes().forEach(transport::probe);
+    }
+  }
+
   /** Ends the wait for replies from all other nodes. */
   public void disconnectAll() {
     if (transport != null) {

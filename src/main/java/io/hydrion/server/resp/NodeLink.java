@@ -36,6 +36,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -92,6 +93,12 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   private ClusterState.Acks acks = ClusterState.Acks.DEFAULT;
 
   private volatile boolean isClosed;
+  private volatile boolean isDetached;
+
+  /** Whether the link is new, or has received anything since {@link #checkSilence}. */
+  private volatile boolean hasHeard = true;
+
+  private final AtomicInteger failedProbes = new AtomicInteger();
   private volatile long clientId;
   private volatile @Nullable Consumer<byte[]> pushes;
 
@@ -128,6 +135,30 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   /** Completes with whether the other node has accepted the connection. */
   CompletableFuture<Boolean> accepted() {
     return accepted;
+  }
+
+  /**
+   * Whether a reply is due, and nothing has arrived since the last call. A detached link does not
+   * see its traffic, so it always counts as silent.
+   */
+  boolean checkSilence() {
+    boolean isSilent = isDetached || (!hasHeard && awaitsReply());
+    if (!isSilent) {
+      failedProbes.set(0);
+    }
+    hasHeard = false;
+    return isSilent;
+  }
+
+  private boolean awaitsReply() {
+    synchronized (lock) {
+      return !expected.isEmpty();
+    }
+  }
+
+  /** Records whether the other node was reachable, and returns the number of failures in a row. */
+  int recordProbe(boolean isReachable) {
+    return failedProbes.updateAndGet(failures -> isReachable ? 0 : failures + 1);
   }
 
   @Override
@@ -363,6 +394,9 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   public void channelRead(ChannelHandlerContext ctx, Object message) {
     ByteBuf in = (ByteBuf) message;
     int n = in.readableBytes();
+    if (!hasHeard) {
+      hasHeard = true;
+    }
     try {
       if (input.length - end < n && !grow((long) end + n)) {
         ctx.close();
@@ -496,6 +530,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
    */
   Channel detach(ChannelHandler successor) {
     Channel open = Objects.requireNonNull(channel);
+    isDetached = true;
     open.pipeline().replace(this, null, successor);
     return open;
   }

@@ -9,12 +9,16 @@ import io.hydrion.server.Backend;
 import io.hydrion.util.io.NameResolver;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelFutureListener;
+import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
 import io.netty.resolver.AddressResolverGroup;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
@@ -26,6 +30,7 @@ import java.util.function.Consumer;
  */
 final class NodeLinks implements ForwardingTransport {
   private static final int CONNECT_MILLIS_MAX = 2000;
+  private static final int FAILED_PROBES_MAX = 2;
 
   /**
    * The event loop that forwards for scripts and for clients without a socket. Using a single loop
@@ -139,15 +144,19 @@ final class NodeLinks implements ForwardingTransport {
     return link;
   }
 
-  private NodeLink connect(Key key) {
-    NodeLink link = new NodeLink(backend, key.id, key.address(), key.isResp3);
-    open.put(link, key);
-    new Bootstrap()
-        .group(key.loop)
+  private Bootstrap bootstrap(EventLoop loop) {
+    return new Bootstrap()
+        .group(loop)
         .channel(transport.channel())
         .resolver(names)
         .option(ChannelOption.TCP_NODELAY, true)
-        .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_MILLIS_MAX)
+        .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_MILLIS_MAX);
+  }
+
+  private NodeLink connect(Key key) {
+    NodeLink link = new NodeLink(backend, key.id, key.address(), key.isResp3);
+    open.put(link, key);
+    bootstrap(key.loop)
         .handler(
             new ChannelInitializer<Channel>() {
               @Override
@@ -190,6 +199,40 @@ final class NodeLinks implements ForwardingTransport {
         (key, pool) -> {
           if (key.loop == loop) {
             pool.forget(output);
+          }
+        });
+  }
+
+  /**
+   * A command may take any time, so its reply cannot have a timeout. A new connection can: the
+   * other node's operating system accepts it even while that node is busy.
+   */
+  @Override
+  public void probe(Node node) {
+    List<NodeLink> silent = new ArrayList<>();
+    open.forEach(
+        (link, key) -> {
+          if (key.id.equals(node.id()) && link.checkSilence()) {
+            silent.add(link);
+          }
+        });
+    if (silent.isEmpty() || otherClientsLoop.isShuttingDown()) {
+      return;
+    }
+    ChannelFuture attempt =
+        bootstrap(otherClientsLoop)
+            .handler(new ChannelInboundHandlerAdapter())
+            .connect(node.info().host(), node.info().port());
+    attempt.addListener(
+        done -> {
+          attempt.channel().close();
+          int failures = 0;
+          for (NodeLink link : silent) {
+            failures = Math.max(failures, link.recordProbe(done.isSuccess()));
+          }
+          if (failures >= FAILED_PROBES_MAX) {
+            silent.forEach(NodeLink::close); // they may lead to an earlier port of the node
+            disconnect(node);
           }
         });
   }
