@@ -11,6 +11,7 @@ import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.Errors;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.TestSocket;
 import java.io.BufferedReader;
@@ -23,6 +24,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.Callable;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
@@ -30,6 +32,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import redis.clients.jedis.Jedis;
 
 /**
  * Tests what a client of the proxy port sees while the node that owns its key fails and is
@@ -247,6 +250,33 @@ class ClusterProxyFailoverTest extends TwoNodes {
     }
   }
 
+  /** The owner keeps its lease, so no failover ends the wait. */
+  @ParameterizedTest
+  @ValueSource(strings = {"INCR a", "BLPOP a 0", "GET a", "DBSIZE"})
+  void commandForAnOwnerThatOnlyThisNodeCannotReach_fails(String command) throws IOException {
+    try (ScriptedOwner node = new ScriptedOwner()) {
+      send(command);
+      node.expect(command).port.close();
+      call(first, "CONFIG SET cluster-node-timeout 20");
+      assertThat(replies(1)).matches("\\[(INDOUBT|CLUSTERDOWN) .*");
+    }
+  }
+
+  @Test
+  @Integration
+  void commandForAnOwnerThatIsSlowButReachable_goesOnWaiting() throws IOException {
+    try (ScriptedOwner node = new ScriptedOwner()) {
+      send("INCR a");
+      node.expect("INCR a");
+      call(first, "CONFIG SET cluster-node-timeout 20");
+      for (int probes = 0; probes < 3; probes++) {
+        node.port.accept().close();
+      }
+      node.reply(":1");
+      assertThat(replies(1)).isEqualTo("[1]");
+    }
+  }
+
   @Test
   void readThatBreaksEveryLink_fails() throws IOException {
     try (ScriptedOwner node = new ScriptedOwner()) {
@@ -272,6 +302,33 @@ class ClusterProxyFailoverTest extends TwoNodes {
     call(first, "CONFIG SET cluster-node-timeout 20");
     second.close();
     assertThat(call(first, "MSET a 1 b 2")).startsWith("INDOUBT ");
+  }
+
+  /**
+   * The key "a" reaches this node after it has done its part, and before the owner does its own.
+   */
+  @ParameterizedTest
+  @CsvSource({
+    "FLUSHALL, +OK, OK, 0",
+    "KEYS a*, *0, [a], 1",
+    "KEYS a*, *1;$1;a, [a], 1",
+  })
+  void commandForAllNodes_coversAKeyThatMigratesMeanwhile_once(
+      String command, String ownersReply, String reply, String keysLeft) throws IOException {
+    authority.propose(new TopologyChange.Move(slot("a"), id(first))).join();
+    try (ScriptedOwner node = new ScriptedOwner();
+        Jedis target = direct(first)) {
+      String name = "cmdstat_" + command.split(" ")[0].toLowerCase(Locale.ROOT);
+      send(command);
+      node.expect(command);
+      // This node counts the client's command, and then its own part.
+      until(() -> call(target, "INFO commandstats").contains(name + ":calls=2"));
+      call(target, "ASKING");
+      call(target, "SET a 1");
+      node.reply(ownersReply.split(";"));
+      assertThat(replies(1)).isEqualTo("[" + reply + "]");
+      assertThat(call(target, "DBSIZE")).isEqualTo(keysLeft);
+    }
   }
 
   @Test

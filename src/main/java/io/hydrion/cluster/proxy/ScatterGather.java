@@ -19,14 +19,17 @@ import io.hydrion.protocol.spec.ScatterPolicy.Merge;
 import io.hydrion.protocol.spec.ScatterPolicy.Target;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -206,6 +209,10 @@ public final class ScatterGather {
   /**
    * A command on the keys of all nodes. A node runs it only under the sender's topology, so each
    * key has been covered once unless slots have moved by the end. It then runs again.
+   *
+   * <p>A key that MIGRATE moves meanwhile may reach its target after the command has run there, and
+   * before it runs on the owner. So flushes and lists go to the targets after the owners have
+   * replied.
    */
   private record Everywhere(
       Forwarder forwarder,
@@ -233,6 +240,64 @@ public final class ScatterGather {
               then.accept(OwnedBytes.wrap(Bytes.of("-" + SLOTS_MOVING + "\r\n")));
             }
           };
+      if (topology.importers().isEmpty()
+          || topology.slotOwners().isEmpty()
+          || !(isWrite || merge == Merge.CONCATENATE)) {
+        ask(nodes, topology, end);
+      } else {
+        ask(topology.slotOwners(), topology, ofOwners -> askTargets(topology, ofOwners, end));
+      }
+    }
+
+    private void askTargets(Topology topology, OwnedBytes ofOwners, Consumer<OwnedBytes> end) {
+      if (ofOwners.array()[0] == '-') {
+        end.accept(ofOwners);
+        return;
+      }
+      ask(
+          topology.importers(),
+          topology,
+          ofTargets -> {
+            OwnedBytes reply = ofTargets;
+            if (isWrite && Gathering.isRefusal(ofTargets)) {
+              reply = PARTLY_RUN;
+            } else if (!isWrite && ofTargets.array()[0] != '-') {
+              reply = withMovedKeys(topology, ofOwners, ofTargets);
+            }
+            ofOwners.release();
+            if (reply != ofTargets) {
+              ofTargets.release();
+            }
+            end.accept(reply);
+          });
+    }
+
+    /** Adds the keys of moving slots that only their targets have listed to the owners' keys. */
+    private static OwnedBytes withMovedKeys(
+        Topology topology, OwnedBytes ofOwners, OwnedBytes ofTargets) {
+      Set<ByteBuffer> listed = new HashSet<>();
+      movingKeys(topology, ofOwners).forEach(key -> listed.add(key.bytes()));
+      List<Range> ranges = new ArrayList<>();
+      ranges.add(new Range(ofOwners, afterLine(ofOwners, 0), ofOwners.length()));
+      movingKeys(topology, ofTargets).stream()
+          .filter(key -> listed.add(key.bytes()))
+          .forEach(ranges::add);
+      return join("*" + (number(ofOwners) + ranges.size() - 1), ranges);
+    }
+
+    private static List<Range> movingKeys(Topology topology, OwnedBytes reply) {
+      List<Range> keys = new ArrayList<>();
+      for (int at = afterLine(reply, 0), after; at < reply.length(); at = after) {
+        int name = afterLine(reply, at);
+        after = Replies.end(reply.array(), at, reply.length());
+        if (topology.target(Slots.of(reply.array(), name, after - 2 - name)) != null) {
+          keys.add(new Range(reply, at, after));
+        }
+      }
+      return keys;
+    }
+
+    private void ask(List<Node> nodes, Topology topology, Consumer<OwnedBytes> end) {
       Gathering gathering = new Gathering(forwarder, nodes.size(), new int[0], merge, isWrite, end);
       List<Call> calls = new ArrayList<>();
       for (Node node : nodes) {
@@ -591,7 +656,11 @@ public final class ScatterGather {
     return new OwnedBytes(all, (int) length, true);
   }
 
-  private record Range(OwnedBytes reply, int from, int end) {}
+  private record Range(OwnedBytes reply, int from, int end) {
+    ByteBuffer bytes() {
+      return ByteBuffer.wrap(reply.array(), from, end - from);
+    }
+  }
 
   /**
    * Builds a reply from a header line and ranges of other replies. Returns an OOM error if memory
