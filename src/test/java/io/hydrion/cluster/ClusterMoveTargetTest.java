@@ -366,23 +366,58 @@ class ClusterMoveTargetTest extends TwoNodes {
     }
   }
 
-  /** A replica that was forgotten while it was down returns as a primary with its old keys. */
-  @Test
-  void formerReplicaThatGetsItsFirstSlot_dropsTheKeysOfOtherSlots() throws IOException {
+  /**
+   * A replica that was forgotten while it was down returns as a primary with its old keys, "a" and
+   * "{b}old", which have been deleted since.
+   */
+  private Hydrion formerReplica() throws IOException {
     Hydrion former = join(Map.of());
-    call(second, "SET a 1");
-    call(former, "CLUSTER REPLICATE " + id(second));
-    awaitReply(former, "CLUSTER COUNTKEYSINSLOT " + slot("a"), "1");
     String id = id(former);
+    authority.propose(new TopologyChange.Assign(slotOf("a"), id(first), true)).join();
+    call(first, "SET a 1");
+    call(first, "SET {b}old 1");
+    call(former, "CLUSTER REPLICATE " + id(first));
+    awaitReply(former, "INFO keyspace", "keys=2");
     var info = authority.topology().node(id).info();
     authority.propose(new TopologyChange.Failed(id, true)).join();
     authority.propose(new TopologyChange.Prune(id)).join();
     authority.propose(new TopologyChange.Join(id, info)).join();
-    call(second, "DEL a");
-    call(first, "SET b 1");
+    awaitReply(former, "INFO replication", "role:master");
+    call(first, "DEL a {b}old");
+    return former;
+  }
 
-    assertThat(move(former)).isTrue();
+  private static BitSet slotOf(String key) {
+    BitSet slots = new BitSet();
+    slots.set(slot(key));
+    return slots;
+  }
 
-    assertThat(call(first, "KEYS *")).isEqualTo("[b]");
+  @ParameterizedTest
+  @ValueSource(strings = {"MIGRATESLOTS", "IMPORTING", "MIGRATING", "NODE", "ADDSLOTS"})
+  void formerReplicaThatGetsItsFirstSlot_showsNoOldKeys(String way) throws IOException {
+    Hydrion former = formerReplica();
+    switch (way) {
+      case "MIGRATESLOTS" -> assertThat(move(former)).isTrue();
+      case "IMPORTING" -> awaitReply(former, "CLUSTER SETSLOT 3300 IMPORTING " + id(first), "OK");
+      case "MIGRATING" -> awaitReply(first, "CLUSTER SETSLOT 3300 MIGRATING " + id(former), "OK");
+      case "NODE" -> awaitReply(first, "CLUSTER SETSLOT 3300 NODE " + id(former), "OK");
+      default -> {
+        call(first, "CLUSTER DELSLOTS 3300");
+        awaitReply(former, "CLUSTER ADDSLOTS 3300", "OK");
+      }
+    }
+    assertThat(call(first, "KEYS *")).isEqualTo("[]");
+  }
+
+  @Test
+  void keysOfAnInterruptedImport_survive_whenTheirNodeGetsItsFirstSlot() throws IOException {
+    Hydrion third = join();
+    call(second, "SET a 1");
+    migrateKey("a", second, third);
+    call(third, "CLUSTER SETSLOT " + slot("a") + " STABLE");
+    assertThat(move(third)).isTrue();
+    call(third, "CLUSTER SETSLOT " + slot("a") + " IMPORTING " + id(second));
+    assertThat(call(first, "GET a")).isEqualTo("1");
   }
 }

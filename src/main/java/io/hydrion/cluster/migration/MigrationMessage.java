@@ -76,7 +76,12 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
      * Asks whether a slot, passed as for {@link #KEYS_LEFT}, has event streams. The response is
      * empty, or an error reply.
      */
-    STREAMS_LEFT(15);
+    STREAMS_LEFT(15),
+    /**
+     * Asks whether a node has stale keys that it would show with the given slots. The body is as
+     * for {@link #BEGIN}, and the response is empty if it has none.
+     */
+    STALE_KEYS(16);
 
     private final int id;
 
@@ -95,11 +100,20 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
   }
 
   static MigrationMessage begin(long move, String from, BitSet slots) {
+    return new MigrationMessage(Kind.BEGIN, move, body(from, slots));
+  }
+
+  private static byte[] body(String from, BitSet slots) {
     byte[] bits = slots.toByteArray();
     byte[] body = new byte[ID + bits.length];
     System.arraycopy(from.getBytes(US_ASCII), 0, body, 0, ID);
     System.arraycopy(bits, 0, body, ID, bits.length);
-    return new MigrationMessage(Kind.BEGIN, move, body);
+    return body;
+  }
+
+  /** Creates a message that contains the sender's id and some slots. */
+  static MigrationMessage of(Kind kind, String id, BitSet slots) {
+    return new MigrationMessage(kind, 0, body(id, slots));
   }
 
   /** Creates a message that contains only the sender's id. */
@@ -118,7 +132,7 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
     return new String(body, 0, ID, US_ASCII);
   }
 
-  /** Returns the slots listed in a {@link Kind#BEGIN} message. */
+  /** Returns the slots listed in a message such as {@link Kind#BEGIN}. */
   BitSet slots() throws IOException {
     int start = Math.min(ID, body.length);
     BitSet slots = BitSet.valueOf(ByteBuffer.wrap(body, start, body.length - start));

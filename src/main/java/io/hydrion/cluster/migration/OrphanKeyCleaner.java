@@ -29,12 +29,16 @@ final class OrphanKeyCleaner {
     return withKeys(server, IntStream.concat(copies.incoming().stream(), copies.stale().stream()));
   }
 
-  /** Whether this node has no slots yet, and has stale keys that must be removed before. */
-  static boolean delaysFirstSlot(MigrationContext server) {
+  /**
+   * Whether this node must remove stale keys before it may serve the given slots: those in these
+   * slots, and all others too if it has no slots yet.
+   */
+  static boolean delays(MigrationContext server, BitSet slots) {
     Topology topology = server.cluster().view().topology();
     String id = server.cluster().id();
-    return !topology.hasSlots(id)
-        && !withKeys(server, topology.copies(id).stale().stream()).isEmpty();
+    boolean isFirst = !topology.hasSlots(id);
+    IntStream stale = topology.copies(id).stale().stream();
+    return !withKeys(server, stale.filter(slot -> isFirst || slots.get(slot))).isEmpty();
   }
 
   private static BitSet withKeys(MigrationContext server, IntStream slots) {

@@ -271,8 +271,6 @@ final class SlotImport {
     String error = cluster.change(new TopologyChange.Receive(slots, cluster.id()));
     if (error != null || !cluster.owns(from, slots)) {
       throw new IOException(error == null ? "the slots belong to another node" : error);
-    } else if (OrphanKeyCleaner.delaysFirstSlot(server)) {
-      throw new IOException(SlotMigrations.BUSY);
     }
     OrphanKeyCleaner.quarantine(server, slots);
     SlotRemoval removal = new SlotRemoval(server.context(), server.executor());

@@ -80,7 +80,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
    * Temporary refusals by a migration target, which end once other migrations finish or the target
    * gets the latest topology.
    */
-  static final String BUSY = "too many slots are being migrated";
+  private static final String BUSY = "too many slots are being migrated";
 
   private static final String NOT_THE_OWNER = "the slots belong to another node";
 
@@ -299,6 +299,23 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     }
   }
 
+  /**
+   * Returns an error reply if a node would show outdated keys when it got these slots without an
+   * atomic migration, otherwise null. A node that does not answer is not refused. Blocks.
+   */
+  public @Nullable String refuseStaleKeys(String node, BitSet slots) {
+    byte[] question = MigrationMessage.of(Kind.STALE_KEYS, cluster.id(), slots).toBytes();
+    boolean hasStaleKeys =
+        node.equals(cluster.id())
+            ? OrphanKeyCleaner.delays(server, slots)
+            : server
+                .quorum()
+                .ask(node, question, STORES_MILLIS)
+                .handle((answer, failure) -> failure == null && answer.length > 0)
+                .join();
+    return hasStaleKeys ? "TRYAGAIN The target node is still removing outdated keys" : null;
+  }
+
   /** As {@link #refuseMoveByKeys}, but asks the slot's owner, which may be another node. */
   public @Nullable String refuseToLeaveStreams(Node owner, int slot) {
     if (cluster.view().isSelf(owner)) {
@@ -431,6 +448,10 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
         return CompletableFuture.supplyAsync(
             () -> Bytes.of(Objects.requireNonNullElse(refuseMoveByKeys(slot), "")),
             Thread::startVirtualThread);
+      } else if (message.kind() == Kind.STALE_KEYS) {
+        BitSet slots = message.slots();
+        return CompletableFuture.completedFuture(
+            OrphanKeyCleaner.delays(server, slots) ? new byte[] {1} : Bytes.EMPTY);
       } else if (message.kind() == Kind.RUNNING) {
         SlotExport leaving = export;
         boolean isRunning = leaving != null && leaving.number() == message.move();
@@ -487,7 +508,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     SlotExport leaving = export;
     if ((leaving != null && leaving.slots().intersects(slots))
         || sweeping.intersects(slots)
-        || OrphanKeyCleaner.delaysFirstSlot(server)
+        || OrphanKeyCleaner.delays(server, new BitSet())
         || imports.size() >= ARRIVALS_MAX
         || imports.values().stream().anyMatch(other -> other.slots().intersects(slots))) {
       throw new IOException(BUSY);

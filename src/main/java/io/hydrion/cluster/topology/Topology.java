@@ -499,7 +499,11 @@ public final class Topology {
         case TopologyChange.Recover recover -> recover(recover);
         case TopologyChange.ClearLosses clear -> clearLosses(clear.epoch());
         case TopologyChange.Configure configure -> file = configure.file();
-        case TopologyChange.Receive receive -> receive(knownPrimary(receive.id()), receive.slots());
+        case TopologyChange.Receive receive -> {
+          requireClosed(receive.slots());
+          copies.put(
+              knownPrimary(receive.id()).id(), copies(receive.id()).withIncoming(receive.slots()));
+        }
         case TopologyChange.Abandon abandon ->
             abandon(knownPrimary(abandon.id()).id(), abandon.slots());
         case TopologyChange.Share share -> share(share);
@@ -542,20 +546,6 @@ public final class Topology {
 
     private UnownedSlots copies(String id) {
       return copies.getOrDefault(id, UnownedSlots.NONE);
-    }
-
-    private void receive(Node node, BitSet slots) throws ChangeRefusedException {
-      requireClosed(slots);
-      UnownedSlots old = copies(node.id());
-      BitSet foreign = new BitSet();
-      if (!hasSlots(node)) {
-        // The node may have keys from an earlier membership, such as those of a replica that was
-        // forgotten. Once it owns a slot, KEYS, SCAN and searches would show them.
-        owned.values().forEach(foreign::or);
-        foreign.andNot(old.incoming());
-        moves.keySet().forEach(foreign::clear);
-      }
-      copies.put(node.id(), old.withStale(foreign).withIncoming(slots));
     }
 
     private void abandon(String id, BitSet slots) {
@@ -654,6 +644,9 @@ public final class Topology {
         raiseVersion(info.versions().newest());
       }
       Node old = nodes.get(id);
+      if (old == null && info.group() == null) {
+        markForeignStale(id);
+      }
       left.remove(id);
       put(old == null ? new Node(id, info, null, false, false, epoch, 0) : old.rejoined(info));
     }
@@ -744,6 +737,9 @@ public final class Topology {
         }
         requireNoImport(node.id());
       }
+      if (primary == null && !node.isPrimary()) {
+        markForeignStale(node.id());
+      }
       put(primary == null ? node.asPrimary(epoch) : node.asReplica(primary, false));
     }
 
@@ -754,6 +750,20 @@ public final class Topology {
       replicate(node, primary);
       if (primary == null) {
         markAllStale(node.id());
+      }
+    }
+
+    /**
+     * Makes a node without slots drop its keys in those of live nodes. It may have been a replica,
+     * and would show outdated keys once it has a slot.
+     */
+    private void markForeignStale(String id) {
+      BitSet foreign = new BitSet();
+      before.slotOwners().stream()
+          .filter(owner -> !owner.hasFailed())
+          .forEach(owner -> foreign.or(before.slots(owner.id())));
+      if (!foreign.isEmpty()) {
+        copies.put(id, copies(id).withStale(foreign));
       }
     }
 

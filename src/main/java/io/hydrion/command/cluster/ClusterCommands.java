@@ -670,8 +670,17 @@ public final class ClusterCommands {
               return no;
             }
           }
-          return cluster.change(change);
+          return change instanceof TopologyChange.Assign assign && assign.to() != null
+              ? changeFor(cluster, assign.to(), slots, change)
+              : cluster.change(change);
         });
+  }
+
+  /** Commits a change that lets a node serve keys of the given slots. Blocks. */
+  private @Nullable String changeFor(
+      Cluster cluster, String node, BitSet slots, TopologyChange change) {
+    String refusal = moves().refuseStaleKeys(node, slots);
+    return refusal == null ? cluster.change(change) : refusal;
   }
 
   private static BitSet only(int slot) {
@@ -917,15 +926,17 @@ public final class ClusterCommands {
     } else if (moves().isMigrating(slot)) {
       out.error("ERR Slot " + slot + " is being migrated already, see CLUSTER MOVES");
     } else {
-      TopologyChange move = new TopologyChange.Move(slot, leaves ? other.id() : cluster.id());
+      String to = leaves ? other.id() : cluster.id();
       Offload.replyOk(
           request,
           out,
           () -> {
             String refusal = leaves ? moves().refuseMoveByKeys(slot) : null;
-            String error =
-                cluster.change(refusal == null ? move : new TopologyChange.Move(slot, null));
-            return refusal == null ? error : refusal;
+            if (refusal == null) {
+              return changeFor(cluster, to, only(slot), new TopologyChange.Move(slot, to));
+            }
+            cluster.change(new TopologyChange.Move(slot, null));
+            return refusal;
           });
     }
   }
@@ -970,7 +981,7 @@ public final class ClusterCommands {
             if (refusal == null && source != null && mayHaveKeys) {
               refusal = moves().refuseToLeaveKeys(source, slot);
             }
-            return refusal == null ? cluster.change(assign) : refusal;
+            return refusal == null ? changeFor(cluster, to.id(), only(slot), assign) : refusal;
           });
     }
   }
