@@ -28,7 +28,11 @@ public final class JsonFile {
         json.write(buffer, 0, n);
       }
     }
-    return ClusterJson.read(json.toByteArray(), type);
+    try {
+      return ClusterJson.read(json.toByteArray(), type);
+    } catch (IOException e) {
+      throw new IOException(file + " is damaged: " + e.getMessage(), e);
+    }
   }
 
   public static void write(Disk disk, Path directory, String name, Object value)
