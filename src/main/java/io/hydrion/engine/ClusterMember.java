@@ -269,7 +269,8 @@ final class ClusterMember implements AutoCloseable {
         acceptsLoss(engine),
         mayHaveLostWrites,
         engine.hasLoadedData(),
-        hasAppendLog);
+        hasAppendLog,
+        engine.replication.replicatedState()::mayHaveData);
   }
 
   /** Whether an unclean failover is allowed, and a replica's data is recent enough for one. */

@@ -54,6 +54,11 @@ public interface ReplicatedState {
     return false;
   }
 
+  /** Whether the module has data, or files that it has not opened yet. Does not open them. */
+  default boolean mayHaveData() {
+    return false;
+  }
+
   /**
    * Returns the end position of the module's replicated data, or 0 if there is no data. May block.
    */

@@ -10,6 +10,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
+import io.hydrion.cluster.gossip.ClusterMerger;
 import io.hydrion.cluster.gossip.Discovery;
 import io.hydrion.config.ClusterFile;
 import io.hydrion.config.Config;
@@ -29,6 +30,9 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
 /** Tests nodes that leave and rejoin a cluster, using real sockets and files. */
@@ -224,6 +228,74 @@ class ClusterMembershipTest extends RealNodes {
     meet(restored, other);
     awaitReply(restored, "CLUSTER INFO", "cluster_state:ok");
     assertThat(call(restored, "GET b")).isEqualTo("2");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "0 8191, EVENT.APPEND b event, PING, serves the same slots",
+    "8192 16383, SET a 1; STORE.CREATE mine, STORE.CREATE theirs, has another store",
+    "8192 16383, SET a 1; FT.CREATE mine SCHEMA f TEXT, FT.CREATE theirs SCHEMA f TEXT, lacks"
+  })
+  void nodeWithData_staysOutOfAClusterThatWouldHideIt(
+      String slots, String own, String theirs, String reason) throws IOException {
+    String[] partial = {"cluster-require-full-coverage", "no", "cluster-rebalance", "no"};
+    Hydrion larger = start("a", new FileDisk(), partial);
+    Hydrion node = start("b", new FileDisk(), partial);
+    meet(larger, start("c", new FileDisk(), partial));
+    ok(larger, "CLUSTER ADDSLOTSRANGE 0 8191");
+    ok(node, "CLUSTER ADDSLOTSRANGE " + slots);
+    awaitReply(larger, "CLUSTER INFO", "cluster_state:ok");
+    awaitReply(node, "CLUSTER INFO", "cluster_state:ok");
+    call(larger, theirs);
+    List.of(own.split("; ")).forEach(command -> call(node, command));
+
+    try (LogLines log = new LogLines(ClusterMerger.class.getName())) {
+      call(node, "CLUSTER MEET 127.0.0.1 1 " + larger.clusterPort());
+      await()
+          .atMost(AWAIT_TIMEOUT)
+          .until(
+              () ->
+                  log.lines().toString().contains(reason)
+                      || call(node, "CLUSTER NODES").lines().count() > 1);
+    }
+    assertThat(call(node, "CLUSTER NODES")).hasLineCount(1);
+  }
+
+  @Test
+  void emptyFounder_staysWithItsCluster_whileAnotherNodeHasDataInContestedSlots()
+      throws IOException {
+    String[] manual = {"cluster-rebalance", "no"};
+    Hydrion founder = start("a", new FileDisk(), manual);
+    Hydrion full = start("b", new FileDisk(), manual);
+    ok(founder, "CLUSTER ADDSLOTSRANGE 0 8191");
+    meet(full, founder);
+    ok(full, "CLUSTER ADDSLOTSRANGE 8192 16383");
+    awaitReply(full, "SET a 1", "OK");
+    Hydrion larger = start("c", new FileDisk(), manual);
+    ok(larger, "CLUSTER ADDSLOTSRANGE 0 16383");
+    meet(start("d", new FileDisk(), manual), larger);
+    Runbook.meet(start("e", new FileDisk(), manual), larger);
+    awaitReply(larger, "CLUSTER INFO", "cluster_known_nodes:3");
+
+    try (LogLines log = new LogLines(ClusterMerger.class.getName())) {
+      call(founder, "CLUSTER MEET 127.0.0.1 1 " + larger.clusterPort());
+      await()
+          .atMost(AWAIT_TIMEOUT)
+          .until(
+              () ->
+                  log.lines().toString().contains("serves the same slots")
+                      || call(larger, "CLUSTER NODES").contains(id(founder)));
+    }
+    assertThat(call(larger, "CLUSTER NODES")).hasLineCount(3);
+    awaitReply(founder, "GET a", "1");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"node.json", "running.json"})
+  void damagedFile_isNamedInTheError(String name) throws IOException {
+    start("a").close();
+    Files.writeString(directory.resolve("a/cluster").resolve(name), "");
+    assertThatThrownBy(() -> start("a")).hasMessageContaining(name + " is damaged");
   }
 
   /**

@@ -49,6 +49,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -118,6 +119,7 @@ public final class ClusterAgent implements AutoCloseable {
    * @param mayHaveLostWrites see {@link Heartbeat#mayHaveLostWrites}
    * @param hasLoadedData see {@link Heartbeat#hasLoadedData}
    * @param hasAppendLog see {@link Heartbeat#hasAppendLog}
+   * @param hasEvents tells whether it has events; it may look at the disk
    */
   public record Progress(
       long offset,
@@ -128,7 +130,12 @@ public final class ClusterAgent implements AutoCloseable {
       boolean acceptsLoss,
       boolean mayHaveLostWrites,
       boolean hasLoadedData,
-      boolean hasAppendLog) {}
+      boolean hasAppendLog,
+      BooleanSupplier hasEvents) {
+    boolean hasKeysOrEvents() {
+      return hasKeys || hasEvents.getAsBoolean();
+    }
+  }
 
   private final Settings settings;
   private final Clock clock;
@@ -338,7 +345,8 @@ public final class ClusterAgent implements AutoCloseable {
                     state.feed().isHeld() ? null : membership.cluster(),
                     state.topology(),
                     membership.isDetached(),
-                    stage()),
+                    stage(),
+                    local.progress().hasKeysOrEvents()),
             home -> {
               if (changes.move(home)) {
                 recovery.onMove();

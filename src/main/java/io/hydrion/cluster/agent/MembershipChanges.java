@@ -115,19 +115,19 @@ final class MembershipChanges {
     try {
       BitSet slots = broughtSlots != null ? broughtSlots : state.topology().slots(local.id());
       boolean isContested =
-          state.topology().node(local.id()) == null
+          (broughtSlots == null && state.topology().node(local.id()) == null)
               || slots.stream().anyMatch(slot -> theirs.owner(slot) != null);
       Progress data = local.progress();
       if (!theirs.hasModeOf(local.info())
           || (local.info().group() == null
-              ? isContested && data.hasKeys()
-              : data.hasKeys() || data.hasLoadedData())) {
+              ? isContested && data.hasKeysOrEvents()
+              : data.hasKeysOrEvents() || data.hasLoadedData())) {
         if (!to.equals(refusedCluster)) {
           LOG.error(
               "This node does not join cluster {}, which {}",
               to,
               theirs.hasModeOf(local.info())
-                  ? "serves the same slots: it has keys"
+                  ? "serves the same slots: it has data"
                   : "has another value of cluster-shards");
         }
         refusedCluster = to;

@@ -6,7 +6,9 @@ import io.hydrion.cluster.bus.ClusterJson;
 import io.hydrion.cluster.bus.SerialExecutor;
 import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
 import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.SharedCatalog;
 import io.hydrion.cluster.topology.Topology;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -15,6 +17,8 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Merges two clusters that discover each other: the nodes of the cluster at the earlier {@link
@@ -30,6 +34,7 @@ import org.jspecify.annotations.Nullable;
  * Stage#FORMING}: it gets more voters, and then slots.
  */
 public final class ClusterMerger {
+  private static final Logger LOG = LoggerFactory.getLogger(ClusterMerger.class);
   private static final long ANSWER_MILLIS = 5000;
   private static final long POLL_MILLIS = 100;
 
@@ -45,9 +50,14 @@ public final class ClusterMerger {
    * The cluster that a node belongs to, and that cluster's state.
    *
    * @param cluster the cluster ID; null while the node is looking for a cluster or moving into one
+   * @param hasData whether the node has keys or events
    */
   public record Home(
-      @Nullable String cluster, Topology topology, boolean isDetached, Stage stage) {}
+      @Nullable String cluster,
+      Topology topology,
+      boolean isDetached,
+      Stage stage,
+      boolean hasData) {}
 
   private final String id;
   private final ClusterBus bus;
@@ -58,6 +68,9 @@ public final class ClusterMerger {
   private final Supplier<Home> home;
   private final Consumer<Home> mover;
   private boolean isAsking;
+
+  /** The last refusal to merge, which is logged only once. */
+  private String refusal = "";
 
   /** Another cluster's founder, which is asked next. Gossip may take seconds to discover it. */
   private @Nullable Node referral;
@@ -110,8 +123,8 @@ public final class ClusterMerger {
           if (!isOther(own, theirs.cluster) || theirs.topology.nodes().isEmpty()) {
             return;
           } else if ((isFormingFromSeeds() && founder(own, theirs.topology).isPresent())
-              || (isFree(own, isVoter, isStranded) && prevails(theirs, stranger, own))) {
-            mover.accept(theirs);
+              || (isFree(own, theirs, isVoter, isStranded) && prevails(theirs, stranger, own))) {
+            moveUnlessDataIsLost(own, theirs);
           } else if (referred == null) {
             referral =
                 founder(theirs.cluster, theirs.topology)
@@ -119,6 +132,72 @@ public final class ClusterMerger {
                     .orElse(null);
           }
         });
+  }
+
+  /**
+   * Moves this node, unless the merge would hide data of its cluster. Even an empty node stays
+   * then, because the others need its slots and its vote.
+   */
+  private void moveUnlessDataIsLost(String own, Home theirs) {
+    Topology ours = home.get().topology;
+    String conflict = conflict(ours, theirs.topology);
+    if (conflict == null) {
+      mover.accept(theirs);
+    } else {
+      askOwners(own, ours.slotOwners().iterator(), theirs, conflict);
+    }
+  }
+
+  /** Asks one slot owner after the other, and moves this node if none of them has data. */
+  private void askOwners(String own, Iterator<Node> owners, Home theirs, String conflict) {
+    isAsking = owners.hasNext();
+    if (!isAsking) {
+      mover.accept(theirs);
+      return;
+    }
+    Node owner = owners.next();
+    Consumer<Home> then =
+        its -> {
+          isAsking = false;
+          if (!own.equals(membership.cluster()) || (its.cluster == null && !owner.hasFailed())) {
+            return; // the next comparison asks again
+          } else if (!own.equals(its.cluster) || !its.hasData) {
+            askOwners(own, owners, theirs, conflict);
+          } else if (!conflict.equals(refusal)) {
+            refusal = conflict;
+            LOG.error(
+                "This node's cluster has data, so it does not join cluster {}, which {}",
+                theirs.cluster,
+                conflict);
+          }
+        };
+    if (owner.id().equals(id)) {
+      then.accept(home.get());
+    } else {
+      MemberMetadata seen = gossip.find(owner.id());
+      ask(seen == null ? owner.busAddress() : seen.address(), then);
+    }
+  }
+
+  /** Describes why the data of our cluster would be unusable in theirs; null if it would not be. */
+  private static @Nullable String conflict(Topology ours, Topology theirs) {
+    for (Node owner : ours.slotOwners()) {
+      for (Node rival : theirs.slotOwners()) {
+        if (ours.node(rival.id()) == null
+            && ours.slots(owner.id()).intersects(theirs.slots(rival.id()))) {
+          return "serves the same slots";
+        }
+      }
+    }
+    if (ours.stores().all().stream().anyMatch(theirs.stores()::conflictsWith)) {
+      return "has another store with the name or number of one of its own";
+    }
+    // A cluster that has never had a catalog adopts that of a node that joins it.
+    SharedCatalog catalog = SharedCatalog.of(theirs.shared());
+    return catalog.revision().isEmpty()
+            || catalog.entries().containsAll(SharedCatalog.of(ours.shared()).entries())
+        ? null
+        : "lacks one of its indexes or tables";
   }
 
   private static boolean isOther(String own, @Nullable String cluster) {
@@ -140,13 +219,20 @@ public final class ClusterMerger {
    * Whether this node may decide to move. A replica that may have data waits for its primary, and
    * any node waits for its own cluster's topology while there is hope of getting it.
    */
-  private boolean isFree(String own, boolean isVoter, boolean isStranded) {
+  private boolean isFree(String own, Home theirs, boolean isVoter, boolean isStranded) {
     Home ours = home.get();
     Node self = ours.topology.node(id);
     if (self == null) {
       return isStranded || !(isVoter || isThere(own));
     }
-    return self.primary() == null || ours.stage != Stage.HAS_SLOTS || !stays(self.primary(), own);
+    String primary = self.primary();
+    if (primary == null || ours.stage != Stage.HAS_SLOTS) {
+      return true;
+    }
+    // A node drops its copies when it joins, but only those of slots that have an owner by then.
+    return !stays(primary, own)
+        && ours.topology.slots(primary).stream()
+            .allMatch(slot -> theirs.topology.owner(slot) != null);
   }
 
   private boolean isThere(String cluster) {
@@ -232,7 +318,7 @@ public final class ClusterMerger {
   private void ask(String address, Consumer<Home> then) {
     bus.ask(address, Kind.HOME, new byte[0], ANSWER_MILLIS)
         .thenApply(json -> ClusterJson.readUnchecked(json, Home.class))
-        .exceptionally(failure -> new Home(null, Topology.EMPTY, false, Stage.EMPTY))
+        .exceptionally(failure -> new Home(null, Topology.EMPTY, false, Stage.EMPTY, false))
         .thenAcceptAsync(then, loop);
   }
 }

@@ -10,6 +10,7 @@ import io.hydrion.cluster.raft.Voter;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.testing.Integration;
@@ -32,6 +33,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -48,6 +50,8 @@ class ClusterAgentTest {
   private final AtomicLong ports = new AtomicLong(1);
   private Clock clock = Clock.system();
   private volatile long offset;
+  private volatile boolean hasKeys;
+  private volatile Consumer<Path> afterSave = file -> {};
 
   @AfterEach
   void closeAll() {
@@ -82,19 +86,26 @@ class ClusterAgentTest {
             null,
             clock,
             new SplittableRandom(ports.get() * 31 + name.hashCode()),
-            new FileDisk(),
+            new FileDisk() {
+              @Override
+              public void rename(Path from, Path to) throws IOException {
+                super.rename(from, to);
+                afterSave.accept(to);
+              }
+            },
             directory.resolve(name),
             () ->
                 new ClusterAgent.Progress(
                     offset,
-                    false,
+                    hasKeys && name.equals("full"),
                     allReplicas(self[0]),
                     Set.of(),
                     false,
                     false,
                     false,
                     false,
-                    false));
+                    false,
+                    () -> false));
     self[0] = node;
     nodes.add(node);
     settings.put(node, own);
@@ -169,6 +180,51 @@ class ClusterAgentTest {
 
     assertThat(primary.hasLease()).isFalse();
     primary.close();
+  }
+
+  private ClusterAgent startWithSlot(String name, int slot) throws IOException {
+    ClusterAgent node = start(name, "");
+    node.awaitOwnCluster();
+    BitSet slots = new BitSet();
+    slots.set(slot);
+    node.propose(new TopologyChange.Assign(slots, node.id(), true)).join();
+    return node;
+  }
+
+  private static void meet(ClusterAgent from, ClusterAgent to) {
+    from.meetings().meet("127.0.0.1", 1, to.port());
+  }
+
+  private List<ClusterAgent> startPair(String name, int slot) throws IOException {
+    List<ClusterAgent> pair = List.of(startWithSlot(name, slot), start(name + "2", ""));
+    pair.getLast().awaitOwnCluster();
+    meet(pair.getLast(), pair.getFirst());
+    await().atMost(AWAIT_TIMEOUT).until(() -> pair.getFirst().topology().nodes().size() == 2);
+    return pair;
+  }
+
+  /** When several clusters meet at once, a node may move into one that is itself dissolving. */
+  @Test
+  void nodeWithKeys_bringsItsSlots_ifTheFirstClusterThatItMovesToVanishes() throws IOException {
+    hasKeys = true;
+    ClusterAgent full = startWithSlot("full", 1);
+    List<ClusterAgent> vanishing = startPair("x", 2);
+    ClusterAgent lasting = startPair("y", 3).getFirst();
+    afterSave =
+        file -> {
+          if (file.equals(directory.resolve("full/node.json"))) {
+            full.reachOnly(address -> false);
+          }
+        };
+    meet(full, vanishing.getFirst());
+    await().atMost(AWAIT_TIMEOUT).until(() -> full.topology().nodes().isEmpty());
+    vanishing.forEach(ClusterAgent::close);
+    afterSave = file -> {};
+    full.reachOnly(address -> true);
+
+    meet(full, lasting);
+
+    await().atMost(AWAIT_TIMEOUT).until(() -> lasting.topology().slots(full.id()).get(1));
   }
 
   @Test

@@ -71,7 +71,7 @@ class ClusterVersionsTest {
             directory.resolve(name),
             () ->
                 new ClusterAgent.Progress(
-                    0, false, Set.of(), Set.of(), false, false, false, false, false));
+                    0, false, Set.of(), Set.of(), false, false, false, false, false, () -> false));
     nodes.put(name, node);
     return node;
   }

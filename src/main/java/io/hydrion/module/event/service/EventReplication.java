@@ -211,6 +211,12 @@ public final class EventReplication implements ReplicatedState {
   }
 
   @Override
+  public boolean mayHaveData() {
+    EventStore open = events.ifOpen();
+    return open == null ? events.exists() : open.end() > 0;
+  }
+
+  @Override
   public long end() throws IOException {
     return events.exists() ? events.store().end() : 0;
   }
