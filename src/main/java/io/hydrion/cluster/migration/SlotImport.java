@@ -154,7 +154,16 @@ final class SlotImport {
         }
       }
       case DROP -> end(false);
-      case CEDE, SUCCEED, LEARN, STREAM, STORES, KEYS_LEFT, PROBE, RUNNING, STREAMS_LEFT ->
+      case CEDE,
+          SUCCEED,
+          LEARN,
+          STREAM,
+          STORES,
+          KEYS_LEFT,
+          PROBE,
+          RUNNING,
+          STREAMS_LEFT,
+          STALE_KEYS ->
           throw new IOException("not a slot migration message");
     }
   }
