@@ -265,4 +265,24 @@ class ClusterRecoveryTest extends RealNodes {
         .until(() -> run(third, "redis-cli cluster forget ID", old).equals("OK"));
     awaitReply(replica, "CLUSTER INFO", "cluster_known_nodes:2", "cluster_state:ok");
   }
+
+  @Test
+  void voterThatHasLostItsLog_doesNotLeadFromAnOlderTopology_andCanBeRecovered()
+      throws IOException {
+    Hydrion node = start("a");
+    awaitReply(node, "CLUSTER ADDSLOTSRANGE 0 16383", "OK");
+    node.close();
+    try (Stream<Path> files = Files.walk(directory.resolve("a/cluster"))) {
+      for (Path file : files.toList()) {
+        if (file.getFileName().toString().matches("(log_|snapshot).*")) {
+          Files.delete(file);
+        }
+      }
+    }
+
+    node = start("a");
+
+    awaitReply(node, "CLUSTER RECOVER", "OK");
+    awaitReply(node, "CLUSTER INFO", "cluster_slots_assigned:16384");
+  }
 }

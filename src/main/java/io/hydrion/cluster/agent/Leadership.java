@@ -71,7 +71,7 @@ final class Leadership {
       leading.end();
       leading = null;
     }
-    if (leading == null && current != null && current.isLeader()) {
+    if (leading == null && current != null && current.isLeader() && !recovery.hasLostEntries()) {
       if (recovery.mayLead()) {
         leading =
             new Leader(

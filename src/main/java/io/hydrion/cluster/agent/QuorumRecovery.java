@@ -9,6 +9,7 @@ import io.hydrion.cluster.bus.SerialExecutor;
 import io.hydrion.cluster.gossip.ClusterIds;
 import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
 import io.hydrion.cluster.gossip.Membership;
+import io.hydrion.cluster.raft.Voter;
 import io.hydrion.cluster.raft.Voters;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.util.time.Clock;
@@ -253,6 +254,19 @@ final class QuorumRecovery {
     return topologyOf(file.newest());
   }
 
+  /**
+   * Whether this node's voter has won an election with a log that lacks changes that the node has
+   * seen. It must not lead, because nodes would ignore its changes, whose epochs are already used.
+   */
+  boolean hasLostEntries() {
+    Voter voter = voting.voter();
+    Known newest = file.newest();
+    return voter != null
+        && voter.isLeader()
+        && newest.cluster().equals(membership.cluster())
+        && voter.epoch() < newest.topology().epoch();
+  }
+
   private Topology topologyOf(Known known) {
     return ClusterIds.areRelated(known.cluster(), membership.cluster())
         ? known.topology()
@@ -404,7 +418,7 @@ final class QuorumRecovery {
         membership.cluster(),
         file.newest(),
         isLeaderless(),
-        voting.configuration(),
+        hasLostEntries() ? new Voters.Configuration(Set.of(), -1) : voting.configuration(),
         current.offset() == 0 && current.hasKeys() ? 1 : current.offset());
   }
 

@@ -240,6 +240,11 @@ public final class Voter implements AutoCloseable {
     return info != null && info.isLeader() && info.isLeaderReady();
   }
 
+  /** The epoch of the topology that this voter has applied from its log. */
+  public long epoch() {
+    return machine.topology().epoch();
+  }
+
   /** The id of the leader as far as it is known. */
   @Nullable String leader() {
     DivisionInfo info = info();
