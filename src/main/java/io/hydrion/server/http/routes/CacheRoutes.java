@@ -36,6 +36,10 @@ public final class CacheRoutes implements Routes {
    */
   private static final Pattern TYPE = Pattern.compile("[!-~][\t -~]{0,1023}");
 
+  /** Headers that restrict a change. Ignoring one would destroy what the client wants to keep. */
+  private static final List<String> RESTRICTIONS =
+      List.of("If-Match", "If-None-Match", "If-Unmodified-Since", "Content-Range");
+
   private final HttpGateway gateway;
 
   public CacheRoutes(HttpGateway gateway) {
@@ -93,6 +97,7 @@ public final class CacheRoutes implements Routes {
   private void put(RoutingContext context) {
     HttpServerRequest request = context.request();
     byte[] key = key(request);
+    requireUnrestricted(request);
     long millis = millis(request.getParam("ttl"));
     String encoding = request.getHeader("content-encoding");
     if (encoding != null && !encoding.equalsIgnoreCase("identity")) {
@@ -116,8 +121,17 @@ public final class CacheRoutes implements Routes {
         });
   }
 
+  private static void requireUnrestricted(HttpServerRequest request) {
+    for (String header : RESTRICTIONS) {
+      if (request.getHeader(header) != null) {
+        throw new HttpException(400, "ERR documents cannot be changed with the header " + header);
+      }
+    }
+  }
+
   private void delete(RoutingContext context) {
     byte[] key = key(context.request());
+    requireUnrestricted(context.request());
     Exchange exchange = Exchange.begin(context, gateway);
     run(
         exchange,

@@ -9,6 +9,8 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests the HTTP routes for cached documents. */
 @Timeout(60)
@@ -52,6 +54,29 @@ class DocumentsTest {
     assertThat(delete("/cache/a/b")).isEqualTo(204);
     assertThat(delete("/cache/a/b")).isEqualTo(404);
     assertThat(HTTP.get("/cache/a/b")).isEqualTo("404 {\"error\":\"ERR no such key\"}");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          PUT | If-None-Match | *
+          PUT | If-Match | "1"
+          PUT | If-Unmodified-Since | Sat, 01 Jan 2000 00:00:00 GMT
+          PUT | Content-Range | bytes 0-0/3
+          DELETE | If-None-Match | *
+          DELETE | If-Match | "1"
+          DELETE | If-Unmodified-Since | Sat, 01 Jan 2000 00:00:00 GMT
+          """)
+  void conditionalOrPartialChange_isRefused(String method, String header, String value) {
+    put("/cache/a", "", "old");
+    var request = HTTP.request("/cache/a").header(header, value);
+    HttpResponse<String> reply = HTTP.send(request.method(method, BodyPublishers.ofString("x")));
+
+    assertThat(reply.statusCode()).isEqualTo(400);
+    assertThat(reply.body()).contains(header);
+    assertThat(HTTP.get("/cache/a")).isEqualTo("200 old");
   }
 
   @Test
