@@ -56,9 +56,11 @@ public final class PathCommand {
   private void addQuery(String query) {
     for (String parameter : query.split("&")) {
       int equals = parameter.indexOf('=');
-      String name = equals < 0 ? parameter : parameter.substring(0, equals);
-      if (!name.isEmpty() && !name.equals("_token") && !name.equals("store")) {
-        add(decode(name, true));
+      byte[] option = decode(equals < 0 ? parameter : parameter.substring(0, equals), true);
+      String name = Bytes.string(option);
+      // Vert.x finds the password under any spelling of its parameter's name.
+      if (!name.isEmpty() && !name.equalsIgnoreCase("_token") && !name.equals("store")) {
+        add(option);
         if (equals >= 0 && equals < parameter.length() - 1) {
           add(decode(parameter.substring(equals + 1), true));
         }

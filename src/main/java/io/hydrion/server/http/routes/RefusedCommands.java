@@ -21,6 +21,8 @@ final class RefusedCommands {
           "subscribe",
           "psubscribe",
           "ssubscribe",
+          "event.subscribe",
+          "event.subscribeall",
           "monitor",
           "sync",
           "psync",

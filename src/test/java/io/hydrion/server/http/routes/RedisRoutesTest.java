@@ -21,6 +21,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests Redis commands over HTTP against the behavior that Upstash documents for its REST API. */
 @Timeout(60)
@@ -170,10 +172,22 @@ class RedisRoutesTest {
         .doesNotHaveDuplicates();
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"_token", "_TOKEN", "%5Ftoken"})
+  void passwordInTheQuery_isNoArgument_howeverItIsSpelled(String name) {
+    HTTP.post("/del/queue", "");
+    assertThat(HTTP.post("/rpush/queue?" + name + "=secret", "v")).isEqualTo("200 {\"result\":1}");
+  }
+
   @Test
   void commandsWithoutOneReplyEach_areRefused() {
     for (String command :
-        new String[] {"[\"SUBSCRIBE\",\"a\",\"b\"]", "[\"CLIENT\",\"REPLY\",\"OFF\"]"}) {
+        new String[] {
+          "[\"SUBSCRIBE\",\"a\",\"b\"]",
+          "[\"EVENT.SUBSCRIBE\",\"s\"]",
+          "[\"EVENT.SUBSCRIBEALL\"]",
+          "[\"CLIENT\",\"REPLY\",\"OFF\"]"
+        }) {
       assertThat(HTTP.post("/", command)).startsWith("400 {\"error\":\"ERR subscriptions need ");
       assertThat(HTTP.post("/pipeline", "[" + command + ",[\"PING\"]]")).startsWith("400 ");
     }
