@@ -54,6 +54,8 @@ class BrowserPolicyTest {
             "/event.append/s/x",
             "/event.snapshot/delete/s",
             "/table.cursor/del/t/1",
+            "/ft.cursor/del/i/1",
+            "/ft.cursor/read/i/1",
             "/auth/guess",
             "/monitor",
             "/save",

@@ -144,6 +144,7 @@ final class QueryCommands {
             .summary("Deletes a key, as DEL does.")
             .run(this::delete),
         query("FT.CURSOR", -4, "action=<READ | DEL> index cursor:integer [COUNT count:integer]")
+            .trait(CommandTrait.HAS_SIDE_EFFECTS)
             .complexity("O(N), N = the rows that it reads")
             .summary("Reads the next page of an aggregation, or deletes its cursor.")
             .run(this::cursor),
