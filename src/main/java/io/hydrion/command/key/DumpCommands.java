@@ -198,8 +198,8 @@ public final class DumpCommands {
   private static void store(
       Request request, Entry entry, ValueDraft draft, Options options, long ttl) {
     long expireAt = ttl == 0 || options.isAbsolute ? ttl : request.now() + ttl;
-    if (expireAt < 0) {
-      expireAt = Long.MAX_VALUE - 1;
+    if (expireAt < 0 || expireAt == Partition.NEVER) {
+      expireAt = Partition.NEVER - 1;
     }
     if (expireAt != 0 && request.isPast(expireAt)) {
       if (entry.exists()) {

@@ -139,6 +139,13 @@ class RestoreTest {
   }
 
   @Test
+  void restore_withTheLatestPossibleTime_setsATimeToLive() throws Exception {
+    build("from", "string", 1);
+    call("RESTORE", "late", Long.toString(Long.MAX_VALUE), dump("from"), "ABSTTL");
+    assertThat(call("PERSIST", "late")).isEqualTo(":1\r\n");
+  }
+
+  @Test
   void restore_ofNeedlesslyLongOrEmptyParts_isRefused() throws Exception {
     call("DEBUG", "SET-SKIP-CHECKSUM-VALIDATION", "1");
     try {
