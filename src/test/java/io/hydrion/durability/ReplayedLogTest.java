@@ -115,7 +115,7 @@ public class ReplayedLogTest {
     "XADD <x> IDMP p1|p2 a|b|c * <fv>",
     "XADD <x> IDMPAUTO p1|p2 DELREF MAXLEN ~ 3 * <fv>",
     "XADD <x> ACKED MAXLEN 3 * <fv>",
-    "XTRIM <x> MINID ~ <id> DELREF|ACKED",
+    "XTRIM <x> MINID ~ <id> [LIMIT 4] DELREF|ACKED",
     "XNACK <x> g1|g2 SILENT|FAIL|FATAL IDS 2 <id> <id> [FORCE]",
     "XREADGROUP GROUP g1|g2 c1|c2 [COUNT 2] CLAIM <i> STREAMS <x> >",
     "XCFGSET <x> IDMP-MAXSIZE 2",

@@ -19,6 +19,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests that commands newer than Redis 7.0 write the same effects to the AOF as the Redis versions
@@ -118,6 +120,22 @@ class HashEffectsTest {
     check("HPERSIST h FIELDS 1 b");
     check("HMGET h b c", "MULTI", "HDEL h b", "HDEL h c", "EXEC");
     assertThat(run("EXISTS h")).isEqualTo("0");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"DELREF", "ACKED"})
+  void trimWithReferences_stopsAtItsLimit_andIsLoggedAsFarAsItGot(String mode) throws IOException {
+    run("CONFIG SET stream-node-max-entries 2");
+    for (int i = 1; i <= 8; i++) {
+      run("XADD x " + i + "-1 a 1");
+    }
+    seen = logged().size();
+    check("XTRIM x MAXLEN ~ 0 LIMIT 3 " + mode, "XTRIM x MINID = 2-2 " + mode);
+    check("XTRIM x MINID ~ 9 LIMIT 2 " + mode, "XTRIM x MINID = 4-2 " + mode);
+    check(
+        "XADD x MAXLEN ~ 0 LIMIT 1 %s 9-1 a 1".formatted(mode),
+        "XADD x MINID = 0-1 %s 9-1 a 1".formatted(mode));
+    assertThat(run("XLEN x")).isEqualTo("5");
   }
 
   @Test

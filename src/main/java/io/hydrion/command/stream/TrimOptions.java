@@ -208,11 +208,13 @@ final class TrimOptions {
   }
 
   /**
-   * Whether a MAXLEN trim skipped referenced entries, which makes its result depend on block
-   * boundaries. As in Redis, it does not compensate by deleting entries in later blocks.
+   * Whether the result of a trim with DELREF or ACKED depends on block boundaries. It does if there
+   * is a LIMIT, or if a MAXLEN trim skipped referenced entries: as in Redis, it does not compensate
+   * by deleting entries in later blocks.
    */
   private boolean endsWithBlock() {
-    return hasSkippedEntries && strategy == Strategy.LENGTH;
+    return (hasLimit && limit > 0 && isSelective())
+        || (hasSkippedEntries && strategy == Strategy.LENGTH);
   }
 
   /**
@@ -251,7 +253,7 @@ final class TrimOptions {
       Effects effect, Request request, StreamValue stream, int idAt, IntPredicate isKept) {
     for (int i = 2; i < idAt; i = end(request, i)) {
       int end = end(request, i);
-      if (endsWithBlock() && request.is(i, "maxlen")) {
+      if (endsWithBlock() && (request.is(i, "maxlen") || request.is(i, "minid"))) {
         appendCheckedRange(effect, end == i + 3);
       } else if (isApproximate && end == i + 3 && !request.is(i, "idmp")) {
         effect.argument(request, i).word("=");
@@ -302,7 +304,7 @@ final class TrimOptions {
 
   /**
    * Whether DELREF or ACKED is set, so that each entry is checked against the consumer groups and
-   * trimming is exact.
+   * trimming is exact, up to an explicit LIMIT.
    */
   private boolean isSelective() {
     return references == EntryReferences.DELETE || references == EntryReferences.RESPECT;
@@ -317,6 +319,7 @@ final class TrimOptions {
           length,
           lowest.ms,
           lowest.seq,
+          hasLimit ? limit : 0,
           (ms, seq) -> {
             boolean isAllowed = policy.allow(stream, ms, seq);
             hasSkippedEntries |= !isAllowed;

@@ -380,6 +380,7 @@ public final class StreamBlocks {
       long length,
       long ms,
       long seq,
+      long limit,
       StreamValue.Trimming trimming,
       StreamCursor cursor) {
     long deleted = 0;
@@ -388,6 +389,9 @@ public final class StreamBlocks {
     while (more && (byId || length() > length)) {
       int block = address(at);
       int live = StreamBlock.liveCount(overflow.chunk(block), overflow.offset(block));
+      if (limit > 0 && deleted + live > limit) {
+        break;
+      }
       boolean isWhole = byId ? cursor.isBlockBelow(block, ms, seq) : length() - live >= length;
       long blockMillis = at.ms();
       long blockSeq = at.seq();

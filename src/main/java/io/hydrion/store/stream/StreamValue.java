@@ -240,10 +240,14 @@ public final class StreamValue extends AggregateValue {
    * Deletes the oldest entries that may be deleted, block by block.
    *
    * @param byId whether to delete entries below an ID, instead of those in excess of {@code length}
+   * @param limit how many entries may be deleted, block by block; 0: as many as needed
    * @return how many were deleted
    */
-  public long trimAllowed(boolean byId, long length, long ms, long seq, Trimming trimming) {
-    return keyEntry.exists() ? blocks.trimAllowed(byId, length, ms, seq, trimming, cursor) : 0;
+  public long trimAllowed(
+      boolean byId, long length, long ms, long seq, long limit, Trimming trimming) {
+    return keyEntry.exists()
+        ? blocks.trimAllowed(byId, length, ms, seq, limit, trimming, cursor)
+        : 0;
   }
 
   /**

@@ -166,7 +166,7 @@ class StreamModelTest extends ModelTest {
     }
     long before = partition.memory();
     if (isTrimmed) {
-      stream().trimAllowed(false, 0, 0, 0, (ms, seq) -> ms % 10 != 0);
+      stream().trimAllowed(false, 0, 0, 0, 0, (ms, seq) -> ms % 10 != 0);
     } else {
       model.keySet().stream()
           .filter(id -> id.ms % 10 != 0)
