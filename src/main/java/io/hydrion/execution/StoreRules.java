@@ -109,7 +109,7 @@ public final class StoreRules {
   void begin(Request request) {
     Authorization.requireDatabases(request);
     if (!stores.exists(request.db().index()) && !request.isGlobal()) {
-      throw new CommandError("ERR the selected store has been dropped");
+      throw new CommandError(Errors.STORE_DROPPED);
     }
     NamedStore store =
         request.command().has(CommandFlags.WRITE) && !request.isReplaying()

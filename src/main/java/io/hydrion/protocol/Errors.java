@@ -37,6 +37,7 @@ public final class Errors {
   public static final String CLUSTER_DOWN = "CLUSTERDOWN The cluster is down";
   public static final String SLOT_NOT_SERVED = "CLUSTERDOWN Hash slot not served";
   public static final String CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
+  public static final String STORE_DROPPED = "ERR the selected store has been dropped";
   public static final String DB_INDEX = "ERR DB index is out of range";
   public static final String SAME_OBJECT = "ERR source and destination objects are the same";
   public static final String STRING_TOO_LONG =

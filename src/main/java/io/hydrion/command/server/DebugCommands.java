@@ -148,6 +148,14 @@ public final class DebugCommands {
             "ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options.");
       }
     }
+    Keyspace keyspace = request.keyspace();
+    if (saves
+        && empties
+        && keyspace.stores().all().stream()
+            .anyMatch(
+                store -> !store.options().persists() && keyspace.size(store.database()) > 0)) {
+      throw new CommandError("ERR DEBUG RELOAD would lose the keys of a store with PERSIST no");
+    }
     boolean isSaved = saves;
     boolean isEmptied = empties;
     boolean isMerged = replaces;
@@ -422,7 +430,9 @@ public final class DebugCommands {
       Shard shard = keyspace.shardOfSlot(entry.slot());
       request.locks().beginStep(shard.index());
       try {
-        if (!request.db().peek(entry)) {
+        if (!keyspace.stores().exists(request.db().index())) {
+          throw new CommandError(Errors.STORE_DROPPED);
+        } else if (!request.db().peek(entry)) {
           request.db().strings().resizeQuietly(entry, value.length, Encoding.RAW);
           Buffers.copy(value, 0, entry.bytes(), entry.valueOffset(), value.length);
           // Invalidate any WATCH on the key, without incrementing the dirty counter.

@@ -53,7 +53,7 @@ class StoreCommandsTest extends StoreServers {
     check(client, "COPY k k DB legacy", 1L);
 
     check(admin, "STORE.DROP pages", "OK");
-    for (String command : List.of("SET k v", "GET k", "FLUSHDB", "DBSIZE")) {
+    for (String command : List.of("SET k v", "GET k", "FLUSHDB", "DBSIZE", "DEBUG POPULATE 1")) {
       check(client, command, "-ERR the selected store has been dropped");
     }
     check(client, "SELECT 16", "-ERR DB index is out of range");
@@ -402,6 +402,14 @@ class StoreCommandsTest extends StoreServers {
     script(client, "HEXPIRE hash 1 FIELDS 1 brief; PERSIST sketch; PERSIST hash");
     clock.advanceMillis(2000);
     script(client, read + "; TTL sketch => -1; TTL hash => -1");
+  }
+
+  /** The snapshot would lack the keys, and replicas would not learn that they are gone. */
+  @Test
+  void debugReload_isRefused_whileAStoreThatIsNotPersistedHasKeys() {
+    Hydrion server = start("a", "store s persist no");
+    script(in(server, "s"), "SET k v; DEBUG RELOAD => -ERR DEBUG RELOAD would lose…; GET k => v");
+    script(in(server, "s"), "DEL k; DEBUG RELOAD => OK");
   }
 
   /** The log would lack the index, but have later commands on it, and so could not be replayed. */
