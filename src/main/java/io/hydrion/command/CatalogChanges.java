@@ -86,7 +86,8 @@ public final class CatalogChanges {
           nodes -> {
             nodes.catalog().change(checked);
             return reply;
-          });
+          },
+          null);
     }
   }
 
@@ -120,24 +121,28 @@ public final class CatalogChanges {
    *
    * @param what a plural noun for the things being changed, used in error messages
    * @param change makes the change and returns its reply, or throws a {@link CommandError}
+   * @param unconfirmed the error to reply if a node does not confirm the change; null if it is
+   *     enough that the node will catch up
    */
   public void inCluster(
       Request request,
       RespWriter out,
       String what,
-      Function<Cluster, Consumer<RespWriter>> change) {
+      Function<Cluster, Consumer<RespWriter>> change,
+      @Nullable String unconfirmed) {
     if (!request.suspension().mayBlock()) {
       throw new CommandError(
           "ERR the " + what + " of a cluster cannot be changed in a transaction");
     }
-    Offload.run(request, out, () -> share(change), Consumer::accept);
+    Offload.run(request, out, () -> share(change, unconfirmed), Consumer::accept);
   }
 
-  private Consumer<RespWriter> share(Function<Cluster, Consumer<RespWriter>> change) {
+  private Consumer<RespWriter> share(
+      Function<Cluster, Consumer<RespWriter>> change, @Nullable String unconfirmed) {
     try {
       Consumer<RespWriter> reply = change.apply(requireNonNull(cluster.get()));
-      requireNonNull(migrations.get()).spreadDefinitions();
-      return reply;
+      boolean isConfirmed = requireNonNull(migrations.get()).spreadDefinitions();
+      return isConfirmed || unconfirmed == null ? reply : out -> out.error(unconfirmed);
     } catch (CommandError e) {
       return out -> out.error(e.getMessage());
     }

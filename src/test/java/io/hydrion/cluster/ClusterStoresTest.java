@@ -348,6 +348,19 @@ class ClusterStoresTest extends TwoNodes {
   }
 
   @Test
+  @Integration
+  void changeOfTheEngine_thatANodeCannotApply_isAnError() {
+    call(first, "STORE.CREATE s MAXMEMORY 1mb ENGINE hybrid");
+    String fill = "for\ti=1,400\tdo\tredis.call('SET','{b}'..i,string.rep(i%10,10000))\tend";
+    on(first, "SELECT s; EVAL " + fill + " 1 b");
+    for (Hydrion node : List.of(first, second)) {
+      assertThat(call(node, "STORE.ALTER s ENGINE memory")).contains("CLUSTER PROBLEMS");
+      assertThat(call(node, "STORE.ALTER s ENGINE hybrid")).isEqualTo("OK");
+    }
+    assertThat(call(second, "STORE.ALTER s ENGINE memory MAXMEMORY 50mb")).isEqualTo("OK");
+  }
+
+  @Test
   void move_toAFullStore_leavesAllOfTheCollectionWhereItWas() {
     call(first, "STORE.CREATE s MAXMEMORY 2mb POLICY noeviction");
     String push = " " + "x".repeat(10_000);

@@ -334,8 +334,10 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   /**
    * Waits until every reachable node has applied this node's named stores and catalog, or knows
    * that it is behind.
+   *
+   * @return whether every node that has not failed has confirmed that it has them
    */
-  public void spreadDefinitions() {
+  public boolean spreadDefinitions() {
     byte[] question = MigrationMessage.of(Kind.STORES, cluster.id()).toBytes();
     Stream<CompletableFuture<byte[]>> others =
         cluster.view().topology().nodes().stream()
@@ -343,13 +345,15 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
             .map(node -> server.quorum().ask(node.id(), question, STORES_MILLIS));
     CompletableFuture<Void> answers =
         CompletableFuture.allOf(others.toArray(CompletableFuture<?>[]::new));
+    boolean isApplied = true;
     try {
       cluster.stores().awaitInStep();
     } catch (IOException e) {
+      isApplied = false;
       LOG.warn("This node has yet to apply a change of the stores");
     }
     // An unreachable node catches up through the leader.
-    answers.exceptionally(failure -> null).join();
+    return answers.handle((done, failure) -> failure == null).join() && isApplied;
   }
 
   /** Sends a request to the event store of the given node. */

@@ -38,9 +38,14 @@ import java.util.function.Function;
 import java.util.function.IntPredicate;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /** STORE.*: databases with a name and settings of their own. */
 public final class StoreCommands {
+  private static final String ENGINE_UNCONFIRMED =
+      "ERR the cluster has recorded the change, but not every node has applied it: see CLUSTER"
+          + " PROBLEMS";
+
   private static final String OPTIONS =
       " [MAXMEMORY bytes] [POLICY policy] [TTL seconds] [ENGINE engine] [MAXDISK disk-bytes]"
           + " [COMPRESSION codec] [PERSIST yes-or-no]";
@@ -147,9 +152,16 @@ public final class StoreCommands {
    * propagates the change itself.
    */
   private void inCluster(
-      Request request, RespWriter out, Function<ClusterStores, Consumer<RespWriter>> change) {
+      Request request,
+      RespWriter out,
+      Function<ClusterStores, Consumer<RespWriter>> change,
+      @Nullable String unconfirmed) {
     definitions.inCluster(
-        request, out, "stores", cluster -> checked(() -> change.apply(cluster.stores())));
+        request,
+        out,
+        "stores",
+        cluster -> checked(() -> change.apply(cluster.stores())),
+        unconfirmed);
   }
 
   /** Returns the arguments from an index on, after checking that no option is repeated. */
@@ -188,7 +200,8 @@ public final class StoreCommands {
           stores -> {
             int number = stores.create(wanted);
             return reply -> reply.integer(number);
-          });
+          },
+          null);
       return;
     }
     Stores stores = request.keyspace().stores();
@@ -214,7 +227,9 @@ public final class StoreCommands {
           stores -> {
             stores.alter(name, options);
             return RespWriter::ok;
-          });
+          },
+          // Each node decides for itself whether its data allows the engine.
+          changesEngine(request, name, options) ? ENGINE_UNCONFIRMED : null);
       return;
     }
     NamedStore store = named(request);
@@ -226,6 +241,15 @@ public final class StoreCommands {
     out.ok();
   }
 
+  /** Whether name-value pairs ask for another engine than a store has on this node. */
+  private static boolean changesEngine(Request request, String name, List<String> options) {
+    NamedStore store = request.keyspace().stores().find(name);
+    String own = (store == null ? StoreOptions.PLAIN : store.options()).engine().name();
+    return IntStream.range(0, options.size() / 2)
+        .filter(pair -> options.get(2 * pair).equalsIgnoreCase("engine"))
+        .anyMatch(pair -> !options.get(2 * pair + 1).equalsIgnoreCase(own));
+  }
+
   private void drop(Request request, RespWriter out) {
     if (definitions.isForCluster(request)) {
       String name = request.text(1, WORD_LENGTH_MAX);
@@ -235,7 +259,8 @@ public final class StoreCommands {
           stores -> {
             stores.drop(name);
             return RespWriter::ok;
-          });
+          },
+          null);
       return;
     }
     int number = named(request).database();
