@@ -96,6 +96,9 @@ public final class TableUpload {
       if (old != null && mode == Mode.CREATE) {
         throw new IOException("the table exists: use --append or --replace");
       }
+      if (old == null) {
+        refuseView();
+      }
       TableFile file = TableFile.open(source, options, Budget.NONE, () -> {});
       source.begin("checking");
       Schema schema = old == null ? options.schemaFor(file) : schema(old);
@@ -118,6 +121,14 @@ public final class TableUpload {
       throw e.getCause();
     } finally {
       source.end();
+    }
+  }
+
+  /** Fails if the key is the name of a view, which would hide the table. RENAME does not check. */
+  private void refuseView() throws IOException {
+    if (session.execute(List.of("TABLE.INFO", key)) instanceof ReplyError error
+        && !error.message().equals(Errors.NO_SUCH_KEY)) {
+      throw failure(Printable.line(error.message()));
     }
   }
 

@@ -161,6 +161,15 @@ class TableToolTest {
   }
 
   @Test
+  void nameOfAView_isRefused() throws IOException {
+    run("TABLE.SQL", "0", "CREATE VIEW t AS SELECT 1 AS n");
+    assertThat(load("n\n2\n")).isOne();
+    assertThat(err.toString(UTF_8)).contains("'t' is a view");
+    assertThat(load("n\n2\n", "--replace")).isOne();
+    assertThat(keys()).isEqualTo(List.of());
+  }
+
+  @Test
   void rowsThatTheServerLoses_areNoticed() throws IOException {
     halfWay = () -> run("FLUSHALL");
     assertThat(load(LARGE + LARGE)).isOne();
