@@ -141,6 +141,17 @@ class ClusterTablesTest extends TwoNodes {
   }
 
   @Test
+  void view_doesNotHideATableWhoseSlotIsMoving() {
+    assertThat(sql(second, "1", "a", "CREATE TABLE a AS SELECT 7 AS n")).isEqualTo("1");
+    call(first, "CLUSTER SETSLOT " + slot("a") + " IMPORTING " + id(second));
+    call(second, "CLUSTER SETSLOT " + slot("a") + " MIGRATING " + id(first));
+    assertThat(call(second, "MIGRATE 127.0.0.1 " + first.port() + " a 0 30000")).isEqualTo("OK");
+    for (Hydrion node : List.of(first, second)) {
+      assertThat(sql(node, "0", "CREATE VIEW a AS SELECT 1")).startsWith("-TRYAGAIN");
+    }
+  }
+
+  @Test
   void slotThatMovesKeyByKey_failsTheLoad() {
     String page = call(second, "TABLE.SCAN " + slot("a") + " KEYS *");
     String cursor = page.substring(1, page.indexOf(','));

@@ -39,6 +39,10 @@ record ViewChanges(TableService tables) {
   /** The limit on the arguments of one TABLE.APPLYVIEW, in bytes. */
   private static final int BYTES_MAX = 8 << 20;
 
+  /** The error for a view whose name may belong to a table that cannot be looked up now. */
+  private static final String MOVING =
+      "TRYAGAIN The slot of the view's name is moving, or not served";
+
   /** Runs a TABLE.SQL with CREATE VIEW or DROP VIEW. */
   void run(Request request, RespWriter out) {
     int keys = (int) request.longAt(1);
@@ -118,6 +122,9 @@ record ViewChanges(TableService tables) {
   private BooleanSupplier isTable(Request request, byte[] key, Budget budget) {
     Entry entry = new Entry().key(key, 0, key.length, request.keyspace().seed());
     Cluster cluster = tables.sources.cluster();
+    if (cluster != null && cluster.view().topology().target(entry.slot()) != null) {
+      throw new CommandError(MOVING);
+    }
     Node owner = cluster == null ? null : cluster.view().topology().owner(entry.slot());
     if (cluster == null || owner == null || cluster.view().isSelf(owner)) {
       Partition partition =
@@ -136,7 +143,11 @@ record ViewChanges(TableService tables) {
     var sender = cluster.proxy().senderFor(request.session());
     return () -> {
       byte[] reply = FanOut.await(sender.apply(owner, info.toBytes()), budget);
-      return Replies.errorText(reply, reply.length) == null;
+      String error = Replies.errorText(reply, reply.length);
+      if (error != null && !error.matches("(?s)(ERR|WRONGTYPE|NOPERM) .*")) {
+        throw new CommandError(MOVING);
+      }
+      return error == null;
     };
   }
 
