@@ -28,12 +28,12 @@ import io.hydrion.store.Partition;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -369,9 +369,12 @@ final class TableChanges {
     if (!all && (request.argc() != end + 2 || !request.is(end, "where"))) {
       throw new CommandError(Errors.SYNTAX);
     }
-    Map<String, String> values = new LinkedHashMap<>();
+    Map<String, String> values = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
     for (int i = 4; i < end; i += 2) {
-      values.put(TableArguments.text(request, i), TableArguments.text(request, i + 1));
+      String column = TableArguments.text(request, i);
+      if (values.put(column, TableArguments.text(request, i + 1)) != null) {
+        throw TableException.invalid("column '%s' is named twice", column);
+      }
     }
     Change change = new Edit(all ? null : TableArguments.text(request, end + 1), values);
     change(request, change, true, tables.query(MILLIS_MAX));

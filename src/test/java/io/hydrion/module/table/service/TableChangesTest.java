@@ -341,6 +341,10 @@ class TableChangesTest extends CommandTest {
         "NULL");
     check("-ERR syntax error", "TABLE.DELETE", "t", "IF", "TRUE");
     check("-ERR syntax error", "TABLE.UPDATE", "t", "SET", "1", "id", "1", "WHERE");
+    for (String again : List.of("id", "ID")) {
+      assertThat(String.valueOf(run("TABLE.UPDATE", "t", "SET", "2", "id", "1", again, "2")))
+          .contains("is named twice");
+    }
     check("-ERR no such key", "TABLE.DELETE", "none", "WHERE", "TRUE");
     check(
         "-ERR there is no column 'x' (SQLSTATE 42703)", "TABLE.UPDATE", "t", "SET", "1", "x", "1");
