@@ -168,6 +168,11 @@ final class CopyStatement {
   }
 
   private @Nullable Object copyIn(String key, List<ResultColumn> columns, CopyFormat format) {
+    // The rows are loaded as CSV, whose header loses the spaces around its names.
+    if (columns.stream().anyMatch(column -> !column.name().equals(column.name().strip()))) {
+      throw new PostgresException(
+          NOT_SUPPORTED, "COPY can't fill a column whose name begins or ends with a space");
+    }
     respond('G', columns, format);
     channel.flush();
     RespWriter command =

@@ -211,6 +211,12 @@ class PostgresProtocolTest extends PostgresFixture {
   }
 
   @Test
+  void copyIn_doesNotMistakeAColumnForOneWithoutSpaces() throws IOException {
+    check("CREATE TABLE spaced (a INT, \" a\" INT)", "<CREATE TABLE> ZI");
+    check("COPY spaced (\" a\") FROM STDIN", "E0A000 ZI");
+  }
+
+  @Test
   void copyIn_thatFails_addsNoRow() throws IOException {
     for (String line : List.of("5", "5,a,b", "5,\"open", "NA,a", "\"\",a")) {
       assertThat(copy("4,b\n" + line)).matches("E22P0. ZI");
