@@ -1,5 +1,6 @@
 package io.hydrion.module.timeseries;
 
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -13,8 +14,11 @@ import java.util.Set;
  * used.
  */
 public final class LabelConditions {
-  /** The accepted values for each label name. A matching series must have one of them. */
-  private final Map<String, Set<String>> allowed = new HashMap<>();
+  /** The accepted values of each condition, by label name. A series needs one from each set. */
+  private final Map<String, List<Set<String>>> allowed = new HashMap<>();
+
+  /** The values that satisfy all conditions on a label name at once. */
+  private final Map<String, Set<String>> sufficient = new HashMap<>();
 
   private final Map<String, Set<String>> forbidden = new HashMap<>();
   private final Set<String> present = new HashSet<>();
@@ -46,7 +50,8 @@ public final class LabelConditions {
     } else if (isNegated) {
       forbidden.computeIfAbsent(name, any -> new HashSet<>()).addAll(values);
     } else {
-      allowed.computeIfAbsent(name, any -> values).retainAll(values);
+      allowed.computeIfAbsent(name, any -> new ArrayList<>()).add(values);
+      sufficient.computeIfAbsent(name, any -> new HashSet<>(values)).retainAll(values);
       present.add(name);
     }
     return true;
@@ -62,21 +67,31 @@ public final class LabelConditions {
 
   /**
    * Returns whether the labels satisfy all conditions. The cost depends on the number of labels,
-   * not of conditions.
+   * not of conditions, unless a label has several values.
    */
   public boolean matches(Labels labels) {
     int found = 0;
-    for (Map.Entry<String, String> label : labels.toMap().entrySet()) {
+    for (Map.Entry<String, Set<String>> label : labels.valuesByName().entrySet()) {
       String name = label.getKey();
-      Set<String> values = allowed.get(name);
       if (absent.contains(name)
-          || (values != null && !values.contains(label.getValue()))
-          || forbidden.getOrDefault(name, Set.of()).contains(label.getValue())) {
+          || !allows(name, label.getValue())
+          || hasAny(forbidden.getOrDefault(name, Set.of()), label.getValue())) {
         return false;
       }
       found += present.contains(name) ? 1 : 0;
     }
     return found == present.size();
+  }
+
+  private boolean allows(String name, Set<String> values) {
+    List<Set<String>> conditions = allowed.get(name);
+    return conditions == null
+        || hasAny(sufficient.getOrDefault(name, Set.of()), values)
+        || (values.size() > 1 && conditions.stream().allMatch(each -> hasAny(each, values)));
+  }
+
+  private static boolean hasAny(Set<String> condition, Set<String> values) {
+    return !Collections.disjoint(condition, values);
   }
 
   /**
@@ -87,7 +102,7 @@ public final class LabelConditions {
     return allowed.entrySet().stream()
         .map(
             matcher ->
-                matcher.getValue().stream()
+                matcher.getValue().getFirst().stream()
                     .mapToLong(value -> LabelPostings.term(matcher.getKey(), value))
                     .toArray())
         .toList();

@@ -81,14 +81,18 @@ public final class LabelPostings {
   }
 
   private static long change(ByteKey key, Labels labels, Consumer<Posting> action) {
-    Map<String, String> map = labels.toMap();
-    map.forEach((name, value) -> action.accept(new Posting(term(name, value), key)));
-    return KEY_BYTES + key.bytes().length + (long) POSTING_BYTES * map.size();
+    List<String> words = labels.words();
+    for (int i = 0; i < words.size(); i += 2) {
+      action.accept(new Posting(term(words.get(i), words.get(i + 1)), key));
+    }
+    return KEY_BYTES + key.bytes().length + (long) POSTING_BYTES * (words.size() / 2);
   }
 
   /**
    * Returns the candidate keys for a label filter, which are the keys that satisfy its most
    * selective condition.
+   *
+   * <p>A key that has several values of a label may be returned for each of them.
    *
    * @param terms as {@link LabelConditions#terms} returns them; with none, all keys are candidates
    */

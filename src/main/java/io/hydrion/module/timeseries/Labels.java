@@ -6,9 +6,12 @@ import io.hydrion.util.Varint;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -89,6 +92,16 @@ public final class Labels {
     Map<String, String> map = new LinkedHashMap<>();
     for (int i = 0; i < words.size(); i += 2) {
       map.putIfAbsent(words.get(i), words.get(i + 1));
+    }
+    return map;
+  }
+
+  /** Returns all values of each name. */
+  Map<String, Set<String>> valuesByName() {
+    List<String> words = words();
+    Map<String, Set<String>> map = new HashMap<>();
+    for (int i = 0; i < words.size(); i += 2) {
+      map.computeIfAbsent(words.get(i), any -> new HashSet<>(2)).add(words.get(i + 1));
     }
     return map;
   }

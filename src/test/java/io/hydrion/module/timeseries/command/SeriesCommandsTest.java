@@ -28,6 +28,25 @@ class SeriesCommandsTest extends SeriesServers {
   }
 
   @Test
+  void label_thatIsRepeated_isFoundByEachValue() {
+    script(
+        start("a").client(),
+        """
+        TS.CREATE a LABELS tag x tag y tag y site s
+        TS.CREATE b LABELS tag x site s
+        TS.QUERYINDEX tag=y => [a]
+        TS.QUERYINDEX tag=x tag=y => [a]
+        TS.QUERYINDEX tag=(y,z) site=s => [a]
+        TS.QUERYINDEX tag=y tag=z => []
+        TS.QUERYINDEX tag=(x,y) tag=(y,x,z) tag=y => [a]
+        TS.QUERYINDEX tag=(x,y) => [a, b]
+        TS.QUERYINDEX site=s tag!=y => [b]
+        TS.ALTER a LABELS tag x
+        TS.QUERYINDEX tag=y => []
+        """);
+  }
+
+  @Test
   void label_thatIsNamedLikeAnOption_isOnlyALabel() {
     HydrionClient client = start("a").client();
     script(
