@@ -173,7 +173,8 @@ final class FieldFilters {
       return Clause.Constant.NOTHING;
     } else if (isWildcard || isPrefix || isSuffix) {
       TermPattern.Kind kind = isWildcard ? TermPattern.Kind.WILDCARD : affix(isPrefix, isSuffix);
-      return pattern(kind, IndexTerms.tags(field), field.normalize(tag), 0, null);
+      boolean ignoresCase = !field.has(Flag.CASESENSITIVE);
+      return pattern(kind, IndexTerms.tags(field), field.normalize(tag), 0, ignoresCase, null);
     } else if (isQuoted && tag.isEmpty() && !field.has(Flag.INDEXEMPTY)) {
       throw emptyNotIndexed();
     }
@@ -187,11 +188,16 @@ final class FieldFilters {
   }
 
   Clause pattern(
-      TermPattern.Kind kind, String space, String text, int distance, @Nullable BitSet fields) {
+      TermPattern.Kind kind,
+      String space,
+      String text,
+      int distance,
+      boolean ignoresCase,
+      @Nullable BitSet fields) {
     boolean isAffix = kind != TermPattern.Kind.WILDCARD && kind != TermPattern.Kind.FUZZY;
     return isAffix && text.length() < options.prefixLengthMin
         ? Clause.Constant.NOTHING
-        : new Clause.Expansion(new TermPattern(kind, space, text, distance), fields);
+        : new Clause.Expansion(new TermPattern(kind, space, text, distance, ignoresCase), fields);
   }
 
   static CommandError emptyNotIndexed() {

@@ -440,12 +440,14 @@ public final class QueryParser {
                 IndexTerms.STEMS,
                 TextTokenizer.fold(word),
                 distance - 1,
+                true,
                 fields);
     return new Clause.Or(List.of(words(TermPattern.Kind.FUZZY, word, distance), stems));
   }
 
   private Clause words(TermPattern.Kind kind, String text, int distance) {
-    return filters.pattern(kind, IndexTerms.WORDS, TextTokenizer.fold(text), distance, fields);
+    return filters.pattern(
+        kind, IndexTerms.WORDS, TextTokenizer.fold(text), distance, true, fields);
   }
 
   private Clause missing() {

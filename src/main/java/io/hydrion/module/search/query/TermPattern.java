@@ -11,6 +11,8 @@ import it.unimi.dsi.fastutil.ints.IntArrayList;
 import java.util.Arrays;
 import java.util.Locale;
 import java.util.function.IntPredicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /** A pattern for words, or for the tags of a field. Used by one thread at a time. */
 public final class TermPattern {
@@ -34,7 +36,14 @@ public final class TermPattern {
   private static final int ANY_RUN = -1;
   private static final int ANY_ONE = -2;
 
+  /** The lower-case sigma, and its form at the end of a word, as {@link #decode} returns them. */
+  private static final int SIGMA = 0xcf << 6 | 3;
+
+  private static final int FINAL_SIGMA = 0xcf << 6 | 2;
+  private static final Pattern EITHER_SIGMA = Pattern.compile("\\xcf[\\x82\\x83]");
+
   private final Kind kind;
+  private final boolean ignoresCase;
   private final String space;
   private final String text;
   private final int distanceMax;
@@ -46,12 +55,14 @@ public final class TermPattern {
    * Creates a term pattern.
    *
    * @param space the namespace prefix of the terms to match; see {@link IndexTerms}
+   * @param ignoresCase whether both lower-case sigmas are equal, as a pattern may end within a word
    */
-  TermPattern(Kind kind, String space, String text, int distanceMax) {
+  TermPattern(Kind kind, String space, String text, int distanceMax, boolean ignoresCase) {
     if (text.length() > LENGTH_MAX) {
       throw new CommandError("A pattern may have at most " + LENGTH_MAX + " bytes");
     }
     this.kind = kind;
+    this.ignoresCase = ignoresCase;
     this.space = space;
     this.text = text;
     this.distanceMax = distanceMax;
@@ -70,7 +81,7 @@ public final class TermPattern {
     if (kind == Kind.SUFFIX || kind == Kind.INFIX) {
       parts.add(0, ANY_RUN);
     }
-    if (kind == Kind.INFIX) {
+    if (kind == Kind.PREFIX || kind == Kind.INFIX) {
       parts.add(ANY_RUN);
     }
     pattern = parts.toIntArray();
@@ -80,6 +91,8 @@ public final class TermPattern {
         && "*?\\".indexOf(text.charAt(fixed)) < 0) {
       fixed++;
     }
+    Matcher sigma = EITHER_SIGMA.matcher(text).region(0, fixed);
+    fixed = ignoresCase && sigma.find() ? sigma.start() + 1 : fixed;
     start = Bytes.of(space + text.substring(0, fixed));
   }
 
@@ -89,7 +102,7 @@ public final class TermPattern {
    * @throws CommandError if the word is too long
    */
   public static TermPattern near(String word, int distanceMax) {
-    return new TermPattern(Kind.FUZZY, IndexTerms.WORDS, word, distanceMax);
+    return new TermPattern(Kind.FUZZY, IndexTerms.WORDS, word, distanceMax, false);
   }
 
   /**
@@ -124,7 +137,7 @@ public final class TermPattern {
     budget.spend(2 + length / 4);
     if (length < start.length || !Bytes.equal(term, offset, start, 0, start.length)) {
       return false;
-    } else if (kind == Kind.PREFIX) {
+    } else if (kind == Kind.PREFIX && start.length == space.length() + text.length()) {
       return true;
     } else if (kind == Kind.FUZZY
         && length - space.length() > 4L * (pattern.length + distanceMax)) {
@@ -142,7 +155,7 @@ public final class TermPattern {
       while (character >= 0x80 && at < to && (bytes[at] & 0xc0) == 0x80 && character < 1 << 24) {
         character = character << 6 | (bytes[at++] & 0x3f);
       }
-      characters.add(character);
+      characters.add(ignoresCase && character == FINAL_SIGMA ? SIGMA : character);
     }
   }
 

@@ -71,6 +71,24 @@ class SearchCommandsTest extends SearchServers {
   }
 
   @Test
+  void pattern_thatEndsWithASigma_matchesBothOfItsLowerCaseForms() {
+    HydrionClient client = start("a").client();
+    play(client, "FT.CREATE i SCHEMA t TEXT g TAG c TAG CASESENSITIVE -> OK");
+    for (String word : List.of("ΟΔΟΣ", "ΟΔΟΣΤΡΩΜΑ", "οδος", "οδοστρωμα", "ΟΔΟΙ")) {
+      String text = Bytes.string(Bytes.utf8(word));
+      CommandTest.run(client, "HSET", text, "t", text, "g", text, "c", text);
+    }
+    for (String query :
+        List.of("ΟΔΟΣ*", "οδοσ*", "*ΔΟΣ*", "w'ΟΔΟΣ*'", "@g:{ΟΔΟΣ*}", "@c:{οδος*}", "*ΟΣ")) {
+      long expected = query.startsWith("@c") ? 1 : query.equals("*ΟΣ") ? 2 : 4;
+      String text = Bytes.string(Bytes.utf8(query));
+      assertThat(CommandTest.run(client, "FT.SEARCH", "i", text, "LIMIT", "0", "0", "DIALECT", "2"))
+          .as(query)
+          .isEqualTo(List.of(expected));
+    }
+  }
+
+  @Test
   void transactionsAndScripts_seeTheirOwnWrites_andFinishABuild() {
     HydrionClient client = start("a").client();
     writeTexts(client, 0, 3000);
