@@ -20,6 +20,14 @@ SELECT id FROM t WHERE r IN (0.1, 0.3)
 SELECT 0.12345::decimal, 1::float8::text, 1e15::float8::text, 1e-5::float8::text, 1e3::text, (0.1::float8 + 0.2)::numeric::text
 SELECT CASE WHEN id <> 1 THEN 10 / (id - 1) END FROM t WHERE id = 1 OR 10 / (id - 1) > 0
 SELECT 1 / 0 -- refused
+SELECT acos(1.0000001::float8) -- refused
+SELECT asin(-2::float8) -- refused
+SELECT asin(1::float8), acos(-1::float8), acos('NaN'::float8)
+SELECT current_user IS NULL, 0.1 + 0.2 = 0.3, 1.1 * 3 = 3.3, 0.3 - 0.1 = 0.2, 0.3 / 0.1 = 3, round(1.005, 2) = 1.01, 0.1::float8 + 0.2 = 0.3
+SELECT current_user IS NULL, format('%s %L', true, false)
+SELECT (SELECT count(n.oid)) FROM pg_namespace n -- refused
+SELECT (SELECT count(*) FILTER (WHERE n.oid > 0) FROM pg_class) FROM pg_namespace n -- refused
+SELECT (SELECT max(n.nspname || x) FROM generate_series(1, 2) x) FROM pg_namespace n WHERE nspname = 'public'
 SELECT f / 0 FROM t -- refused
 SELECT n % (id - 1) FROM t -- refused
 SELECT sqrt(-1) -- refused

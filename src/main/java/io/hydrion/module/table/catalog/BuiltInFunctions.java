@@ -16,6 +16,8 @@ import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.Function;
 import io.hydrion.util.Bytes;
+import java.math.BigDecimal;
+import java.math.MathContext;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -131,18 +133,32 @@ final class BuiltInFunctions {
 
   private static Object arithmetic(String operator, Object left, Object right, CatalogType type) {
     if (left instanceof Double x && right instanceof Double y) {
-      return switch (operator) {
-        case "+" -> x + y;
-        case "-" -> x - y;
-        case "*" -> x * y;
-        default -> Arithmetic.divide(x, y);
-      };
+      double binary =
+          switch (operator) {
+            case "+" -> x + y;
+            case "-" -> x - y;
+            case "*" -> x * y;
+            default -> Arithmetic.divide(x, y);
+          };
+      return type.equals(CatalogType.NUMERIC) && Double.isFinite(x) && Double.isFinite(y)
+          ? arithmetic(operator, BigDecimal.valueOf(x), BigDecimal.valueOf(y)).doubleValue()
+          : binary;
     }
     try {
       return CatalogValues.checkRange(arithmetic(operator, (long) left, (long) right), type);
     } catch (ArithmeticException e) {
       throw TableException.value("bigint out of range");
     }
+  }
+
+  /** Computes with the decimal digits of numerics, so that 0.1 + 0.2 equals 0.3. */
+  private static BigDecimal arithmetic(String operator, BigDecimal x, BigDecimal y) {
+    return switch (operator) {
+      case "+" -> x.add(y, MathContext.DECIMAL128);
+      case "-" -> x.subtract(y, MathContext.DECIMAL128);
+      case "*" -> x.multiply(y);
+      default -> x.divide(y, MathContext.DECIMAL128);
+    };
   }
 
   private static long arithmetic(String operator, long x, long y) {

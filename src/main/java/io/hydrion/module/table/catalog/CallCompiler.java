@@ -72,10 +72,10 @@ final class CallCompiler {
         name, given.stream().map(each -> each.type().sqlName()).collect(joining(", ")));
   }
 
-  /** Converts an argument of a function of texts. CONCAT writes a boolean as t or f. */
+  /** Converts an argument of a function of texts. CONCAT and FORMAT write a boolean as t or f. */
   private Scalar text(String function, Scalar argument) {
     Scalar text = cast(argument, CatalogType.TEXT);
-    return function.startsWith("concat") && argument.type().equals(CatalogType.BOOL)
+    return !function.startsWith("json") && argument.type().equals(CatalogType.BOOL)
         ? compile("left", List.of(text, new Scalar(CatalogType.INT4, () -> 1L)), null)
         : text;
   }

@@ -20,6 +20,7 @@ import io.hydrion.module.table.catalog.CatalogSyntax.Term;
 import io.hydrion.module.table.data.SqlState;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -145,6 +146,13 @@ final class SelectPlan {
     List<Scalar> arguments = compiler.terms.compile(aggregate.call().arguments(), inputs);
     Scalar value = arguments.getFirst();
     Scalar filter = compiler.terms.compile(aggregate.filter(), inputs, CatalogType.BOOL);
+    BitSet uses = (BitSet) filter.uses().clone();
+    arguments.forEach(argument -> uses.or(argument.uses()));
+    // The cursors of outer queries have lower numbers. Such an aggregate belongs to one of those.
+    if (!uses.isEmpty() && cursors.stream().allMatch(own -> own.number >= uses.length())) {
+      throw SqlState.FEATURE_NOT_SUPPORTED.error(
+          "an aggregate in a subquery can't have only columns of the outer query");
+    }
     List<SortKey> keys =
         aggregate.isDistinct() && aggregate.order().isEmpty()
             ? List.of(new SortKey(aggregate.call().arguments().getFirst(), false, false))

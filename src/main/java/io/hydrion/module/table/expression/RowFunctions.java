@@ -43,8 +43,8 @@ public final class RowFunctions {
           math("COS", Math::cos),
           math("TAN", Math::tan),
           math("COT", x -> 1 / Math.tan(x)),
-          math("ASIN", Math::asin),
-          math("ACOS", Math::acos),
+          math("ASIN", x -> Math.asin(checkRatio(x))),
+          math("ACOS", x -> Math.acos(checkRatio(x))),
           math("ATAN", Math::atan),
           math("SINH", Math::sinh),
           math("COSH", Math::cosh),
@@ -125,6 +125,13 @@ public final class RowFunctions {
   }
 
   // ---- numbers
+
+  private static double checkRatio(double x) {
+    if (Math.abs(x) > 1) {
+      throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("ASIN and ACOS need a number from -1 to 1");
+    }
+    return x;
+  }
 
   /**
    * Returns the base-2 logarithm. Unlike {@code log(x) / log(2)}, it is exact for powers of two.
