@@ -62,8 +62,11 @@ public final class Blocking {
   /** When to retry the commands that wait for a key although nobody has changed it. */
   private final Map<DatabaseKey, Long> attempts = new ConcurrentHashMap<>();
 
-  /** The ready keys that the timer thread is going to serve, because a shard was locked. */
-  private final Set<DatabaseKey> deferred = ConcurrentHashMap.newKeySet();
+  /**
+   * The ready keys that the timer thread is going to serve, because a shard was locked. Keys that
+   * last became ready together share one set of unserved waiters, which only that thread uses.
+   */
+  private final Map<DatabaseKey, Set<BlockedClient>> deferred = new ConcurrentHashMap<>();
 
   /**
    * The worker for timed retries of blocked commands. The timer thread creates it on first use and
@@ -155,11 +158,11 @@ public final class Blocking {
   }
 
   private void tryAgain(DatabaseKey key) {
-    deferred.remove(key);
+    Set<BlockedClient> unserved = Objects.requireNonNull(deferred.remove(key));
     try {
-      withTimerWorker(worker -> serveWaiters(worker, key, new HashSet<>()));
+      withTimerWorker(worker -> serveWaiters(worker, key, unserved));
     } catch (ShardBusyException busy) {
-      if (deferred.add(key)) {
+      if (deferred.putIfAbsent(key, unserved) == null) {
         throw busy;
       }
     }
@@ -187,8 +190,8 @@ public final class Blocking {
   }
 
   /** Makes the timer thread retry the commands that wait for a key, once their shards are free. */
-  private void tryAgainSoon(DatabaseKey key) {
-    if (deferred.add(key)) {
+  private void tryAgainSoon(DatabaseKey key, Set<BlockedClient> unserved) {
+    if (deferred.put(key, unserved) == null) {
       timers.after(0, new DeferrableTask(timers, () -> tryAgain(key)));
     }
   }
@@ -232,9 +235,10 @@ public final class Blocking {
           timeOut(waiter);
         }
       }
+      Set<BlockedClient> unserved = new HashSet<>();
       for (Map.Entry<DatabaseKey, Long> attempt : attempts.entrySet()) {
         if (attempt.getValue() <= now && attempts.remove(attempt.getKey(), attempt.getValue())) {
-          tryAgainSoon(attempt.getKey());
+          tryAgainSoon(attempt.getKey(), unserved);
         }
       }
     } finally {
@@ -346,11 +350,12 @@ public final class Blocking {
   /** Runs the commands that wait for each key, oldest first, until the key is used up. */
   void serve(Worker worker, Set<DatabaseKey> keys) {
     Set<BlockedClient> unserved = new HashSet<>();
+    Set<BlockedClient> unservedByTimer = new HashSet<>();
     for (DatabaseKey key : keys) {
       try {
         serveWaiters(worker, key, unserved);
       } catch (ShardBusyException busy) {
-        tryAgainSoon(key);
+        tryAgainSoon(key, unservedByTimer);
       }
     }
   }

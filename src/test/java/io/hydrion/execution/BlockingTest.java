@@ -1,18 +1,25 @@
 package io.hydrion.execution;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Commands;
 import io.hydrion.engine.Engine;
+import io.hydrion.store.Shard;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestClient;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Slots;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -74,6 +81,32 @@ class BlockingTest {
     // One run of XREAD looks up each key twice.
     assertThat(String.valueOf(pusher.call("INFO", "stats")))
         .contains("keyspace_misses:" + (commands.contains("XADD") ? 4 : 8) + "\r\n");
+  }
+
+  @Test
+  void waiter_whoseShardIsLocked_isRetriedOnceForAllReadyKeys() {
+    waiting("XREAD BLOCK 0 STREAMS {a}1 {a}2 {a}3 missing 5 5 5 5".split(" "));
+    pusher.call("CONFIG", "RESETSTAT");
+    Shard shard =
+        engine.backend().context().keyspace().shardOfSlot(Slots.of(Bytes.of("missing"), 0, 7));
+    try (ExecutorService holder = Executors.newSingleThreadExecutor()) {
+      CompletableFuture.runAsync(() -> assertThat(shard.tryLock()).isTrue(), holder).join();
+      for (String command :
+          "MULTI,XADD {a}1 1 f v,XADD {a}2 1 f v,XADD {a}3 1 f v,EXEC".split(",")) {
+        pusher.call(command.split(" "));
+      }
+      holder.execute(shard::unlock);
+    }
+    await().until(() -> !stats().contains("keyspace_misses:0\r\n"));
+    CompletableFuture<Boolean> isIdle = new CompletableFuture<>();
+    engine.backend().context().timers().after(0, () -> isIdle.complete(true));
+    isIdle.join();
+
+    assertThat(stats()).contains("keyspace_misses:2\r\n");
+  }
+
+  private String stats() {
+    return String.valueOf(pusher.call("INFO", "stats"));
   }
 
   @Test
