@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -89,7 +90,7 @@ public final class Config {
    * calls.
    */
   public static final class Builder {
-    private final List<SourceLine> statements = new ArrayList<>();
+    private final List<Consumer<ConfigLoader>> statements = new ArrayList<>();
     private List<String> arguments = List.of();
     private Map<String, String> environment = Map.of();
     private @Nullable InputStream stdin;
@@ -97,6 +98,9 @@ public final class Config {
     private Path baseDirectory = Path.of("");
     private boolean ephemeralPort;
     private boolean ephemeralHttpPort;
+
+    /** Whether the latest save points have come from {@link #line}. */
+    private boolean hasSaveLine;
 
     private Builder() {}
 
@@ -141,18 +145,28 @@ public final class Config {
     public Builder set(String directive, String... args) {
       List<String> words = new ArrayList<>(List.of(directive));
       words.addAll(List.of(args));
+      return add(words, false);
+    }
+
+    private Builder add(List<String> words, boolean isLine) {
+      String directive = words.getFirst();
+      boolean addsSavePoints = isLine && hasSaveLine;
       if (directive.equalsIgnoreCase("port")) {
         ephemeralPort = false;
       } else if (directive.equalsIgnoreCase("http-port")) {
         ephemeralHttpPort = false;
+      } else if (directive.equalsIgnoreCase("save")) {
+        hasSaveLine = isLine;
       }
       Origin origin = new Origin("builder", null, 0, String.join(" ", words));
-      statements.add(new SourceLine(List.copyOf(words), origin));
+      SourceLine line = new SourceLine(List.copyOf(words), origin);
+      statements.add(loader -> loader.statement(line, addsSavePoints));
       return this;
     }
 
     /**
-     * A line of a configuration file, with its quotes and escapes; like {@link #set}.
+     * A line of a configuration file, with its quotes and escapes; like {@link #set}, except that
+     * several {@code save} lines add up, as in a file.
      *
      * @throws ConfigException when its quotes are unbalanced
      */
@@ -162,10 +176,7 @@ public final class Config {
           "builder",
           null,
           0,
-          parsed -> {
-            List<String> words = parsed.words();
-            set(words.getFirst(), words.subList(1, words.size()).toArray(String[]::new));
-          });
+          parsed -> add(parsed.words(), true));
       return this;
     }
 
@@ -229,7 +240,7 @@ public final class Config {
       }
       loader.environment(environment);
       loader.arguments(line);
-      statements.forEach(loader::statement);
+      statements.forEach(statement -> statement.accept(loader));
       return loader.finish(absolute, ephemeralPort, ephemeralHttpPort);
     }
   }

@@ -119,9 +119,13 @@ final class ConfigLoader {
     line.forEach(this::apply);
   }
 
-  /** Applies a statement from {@link Config.Builder}. Its save points replace the previous ones. */
-  void statement(SourceLine line) {
-    if (line.name().equalsIgnoreCase("save")) {
+  /**
+   * Applies a statement from {@link Config.Builder}.
+   *
+   * @param addsSavePoints whether its save points are added to the previous ones, or replace them
+   */
+  void statement(SourceLine line, boolean addsSavePoints) {
+    if (!addsSavePoints && line.name().equalsIgnoreCase("save")) {
       savePointsGiven = false;
     }
     apply(line);

@@ -80,6 +80,16 @@ class ConfigTest {
   }
 
   @Test
+  void builder_addsUpSaveLines_butSetReplacesThem() {
+    Config.Builder builder =
+        Config.builder().set("save", "7 7").line("save 900 1").line("save 60 5");
+    assertThat(new Settings(builder.build()).text(SAVE)).isEqualTo("900 1 60 5");
+    assertThat(new Settings(builder.line("save \"\"").build()).get(SAVE)).isEmpty();
+    builder.line("save 8 8").set("save", "1 2");
+    assertThat(new Settings(builder.build()).text(SAVE)).isEqualTo("1 2");
+  }
+
+  @Test
   void builder_setsAndChecks() {
     Config config =
         Config.builder().port(0).set("maxmemory", "100mb").bind("127.0.0.1").maxmemory(5).build();
