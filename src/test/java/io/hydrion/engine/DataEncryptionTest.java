@@ -17,6 +17,7 @@ import io.hydrion.cli.Keygen;
 import io.hydrion.cli.Main;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
+import io.hydrion.module.event.store.EventStore;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.TestKeys;
@@ -178,6 +179,17 @@ class DataEncryptionTest {
     assertRefused("a key that is not in", onlyNew.toString());
     start(key, "encryption-migrate", "yes").close();
     assertFilled(start(onlyNew.toString()));
+  }
+
+  @Test
+  void embeddedEventStore_refusesEncryptedEvents_andChangesNothing() throws IOException {
+    fill(key);
+    Map<Path, String> before = contents(data);
+
+    assertThatThrownBy(() -> EventStore.open(data.resolve("events")).close())
+        .hasMessageContaining("is encrypted");
+
+    assertThat(contents(data)).isEqualTo(before);
   }
 
   @Test

@@ -25,6 +25,8 @@ import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Uninterruptibles;
 import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.EncryptedDisk;
+import io.hydrion.util.io.EncryptionException;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.time.Clock;
 import java.io.Closeable;
@@ -138,7 +140,21 @@ public final class EventStore implements Closeable {
   /** Opens the event store in a directory, using the given clock. */
   public static EventStore open(Path directory, SyncPolicy durability, Clock clock)
       throws IOException {
-    return open(directory, durability, clock, new FileDisk(), () -> Long.MAX_VALUE);
+    Disk disk = new FileDisk();
+    requirePlaintext(disk, directory);
+    return open(directory, durability, clock, disk, () -> Long.MAX_VALUE);
+  }
+
+  /** Encrypted events would be taken for damage, and plain files would be written beside them. */
+  private static void requirePlaintext(Disk disk, Path directory) throws IOException {
+    disk.createDirectory(directory);
+    for (String name : disk.list(directory)) {
+      Path file = directory.resolve(name);
+      if (EventSegments.isSegment(name) && EncryptedDisk.isEncrypted(disk, file)) {
+        throw new EncryptionException(
+            file + " is encrypted: only a server with its key can open it");
+      }
+    }
   }
 
   static EventStore open(
@@ -589,7 +605,10 @@ public final class EventStore implements Closeable {
     return appender.runOnce();
   }
 
-  /** Appends and syncs the submitted requests, and ends subscriptions. */
+  /**
+   * Appends and syncs the submitted requests, and ends subscriptions. This waits for the callbacks
+   * of their futures, so those must not call it.
+   */
   @Override
   public synchronized void close() throws IOException {
     if (isClosed) {
