@@ -2,12 +2,16 @@ package io.hydrion.module.table.sql;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.memory.Budget;
+import io.hydrion.module.table.plan.Plan.Scan;
+import io.hydrion.module.table.plan.RowOrder;
 import io.hydrion.testing.Integration;
 import java.io.IOException;
 import java.sql.SQLException;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -31,6 +35,13 @@ class TpchTest {
 
   static List<String> queries() throws IOException {
     return Tpch.queries();
+  }
+
+  @Test
+  void queries_mayUseSeveralThreads() throws IOException {
+    List<Scan> scans = Tpch.scans(0.001);
+    assertThat(queries())
+        .noneMatch(sql -> RowOrder.matters(Sql.plan(sql, scans, List.of(), 0, new Budget())));
   }
 
   @ParameterizedTest
