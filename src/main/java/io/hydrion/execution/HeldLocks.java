@@ -19,6 +19,7 @@ public final class HeldLocks {
   private final Worker worker;
   private int single = NONE;
   private long set;
+  private long acquisitions;
 
   /**
    * Whether this thread holds the permit for undeclared keys, which lets a running command lock
@@ -77,6 +78,7 @@ public final class HeldLocks {
       worker.readClock();
     }
     set = shards;
+    acquisitions++;
   }
 
   /**
@@ -123,6 +125,11 @@ public final class HeldLocks {
   /** Whether the held lock was taken for a client's single-key command. */
   public boolean isForOneKey() {
     return single != NONE;
+  }
+
+  /** How often {@link #holdAll} has taken locks. */
+  long acquisitions() {
+    return acquisitions;
   }
 
   /** Returns the locked shards as a bit mask. */

@@ -353,6 +353,11 @@ public final class KeySignals implements ChangeOrigin {
   }
 
   @Override
+  public long compoundNumber() {
+    return worker.locks().acquisitions();
+  }
+
+  @Override
   public long nowMillis() {
     return worker.nowMillis();
   }

@@ -22,6 +22,12 @@ public interface ChangeOrigin {
    */
   boolean isCompound();
 
+  /**
+   * A number that all changes of one {@linkplain #isCompound compound} write have in common. It is
+   * never negative. The next such write on the same thread usually has another one.
+   */
+  long compoundNumber();
+
   /** When the command began, in ms since the epoch. */
   long nowMillis();
 
@@ -46,6 +52,11 @@ public interface ChangeOrigin {
     @Override
     public boolean isCompound() {
       return true;
+    }
+
+    @Override
+    public long compoundNumber() {
+      return 0;
     }
 
     @Override

@@ -8,6 +8,7 @@ import io.hydrion.execution.change.KeyChange;
 import io.hydrion.execution.change.KeyListener;
 import io.hydrion.execution.context.ServerData;
 import io.hydrion.execution.metrics.HealthWarning;
+import io.hydrion.execution.session.DatabaseKey;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.ModuleContext;
@@ -80,6 +81,10 @@ final class Indexes implements KeyListener {
   private final ServerData data;
 
   private final IndexUpkeep upkeep;
+
+  @SuppressWarnings("ThreadLocalUsage") // each server has its own writes
+  private final ThreadLocal<CompoundWriteTracker> trackers =
+      ThreadLocal.withInitial(CompoundWriteTracker::new);
 
   @GuardedBy("this")
   private final Map<Name, Registration> registrations = new LinkedHashMap<>();
@@ -385,12 +390,19 @@ final class Indexes implements KeyListener {
   public void keyChanged(KeyChange change, ChangeOrigin origin) {
     byte[] key = change.key().bytes();
     IndexesByPrefix.Match first = byPrefix.find(change.database(), key, 0, key.length);
+    // Expiry and eviction are not atomic with anything else.
+    if (first != null && origin.isCompound() && change.reason().isRequested()) {
+      trackers
+          .get()
+          .add(origin.compoundNumber(), new DatabaseKey(change.database(), change.key()))
+          .forEach(this::markCompoundKey);
+    }
     for (IndexesByPrefix.Match match = first; match != null; match = match.outer()) {
       LiveIndex live = match.live();
       IndexScan scan = context.isLoading() ? live.scan() : null;
       if (scan == null || scan.progress() != 0) {
         if (origin.isCompound()) {
-          live.beginCompoundWrite(key, change.shard());
+          live.beginCompoundWrite(change.shard());
         }
         live.update(key, change.shard(), origin.nowMillis());
         upkeep.noteWrite(live);
@@ -406,6 +418,14 @@ final class Indexes implements KeyListener {
           return;
         }
       }
+    }
+  }
+
+  private void markCompoundKey(DatabaseKey changed) {
+    byte[] key = changed.key().bytes();
+    IndexesByPrefix.Match match = byPrefix.find(changed.database(), key, 0, key.length);
+    for (; match != null; match = match.outer()) {
+      match.live().markCompoundKey(key);
     }
   }
 

@@ -178,14 +178,19 @@ final class LiveIndex {
    * {@link #compoundShards}, and the compound write count has not changed since before that mask
    * was read.
    */
-  void beginCompoundWrite(byte[] key, Shard shard) {
+  void beginCompoundWrite(Shard shard) {
     compoundShards.getAndUpdate(shards -> shards | 1L << shard.index());
+    compoundWrites.incrementAndGet();
+  }
+
+  /** Records that a running compound write has changed this key and other indexed ones. */
+  void markCompoundKey(byte[] key) {
     compoundKeys.accumulateAndGet(bucketOf(key), compoundWrites.incrementAndGet(), Math::max);
   }
 
   /**
-   * Whether a compound write may have changed a key since {@link #compoundWrites} had the given
-   * value. The caller holds the key's lock.
+   * Whether a key may have been {@linkplain #markCompoundKey marked} since {@link #compoundWrites}
+   * had the given value. The caller holds the key's lock.
    */
   boolean mayHaveCompoundWrite(byte[] key, long since) {
     return compoundKeys.get(bucketOf(key)) > since;

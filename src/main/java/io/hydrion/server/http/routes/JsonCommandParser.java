@@ -10,6 +10,10 @@ import io.vertx.ext.web.handler.HttpException;
  * raw bytes beyond ASCII are taken as they are.
  */
 final class JsonCommandParser {
+  /*
+   * Jackson decodes each string to UTF-16, in memory that no budget counts. With it, a SET took 14 %
+   * more CPU with a value of 64 bytes, and 34 % more with one of 100 KB.
+   */
   private static final char END = '\0';
 
   /** The argument limit for all commands of a request; each takes more memory than its JSON. */

@@ -147,9 +147,10 @@ class SearchModelTest extends SearchServers {
   }
 
   /** Transactions move amounts between documents, in an indexed field and in another one. */
-  @Test
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
   @Integration
-  void loadedContents_neverShowHalfATransaction() throws Exception {
+  void loadedContents_neverShowHalfATransaction(boolean isOneDocument) throws Exception {
     Hydrion server = start("a", "search-timeout 0");
     HydrionClient client = server.client();
     check(client, "FT.CREATE idx SCHEMA n NUMERIC", "OK");
@@ -165,8 +166,11 @@ class SearchModelTest extends SearchServers {
               while (!isDone.get()) {
                 String field = random.nextBoolean() ? " n " : " other ";
                 run(own, "MULTI");
-                run(own, "HINCRBY d" + random.nextInt(500) + field + "1");
-                run(own, "HINCRBY d" + random.nextInt(500) + field + "-1");
+                int document = random.nextInt(500);
+                run(own, "HINCRBY d" + document + field + "1");
+                run(
+                    own,
+                    "HINCRBY d" + (isOneDocument ? document : random.nextInt(500)) + field + "-1");
                 run(own, "EXEC");
               }
               return null;
