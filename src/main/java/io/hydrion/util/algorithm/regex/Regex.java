@@ -161,8 +161,7 @@ public final class Regex {
   /**
    * Whether a part of the text matches.
    *
-   * @param spend receives the steps in portions as they are done, and may throw to end the
-   *     search
+   * @param spend receives the steps in portions as they are done, and may throw to end the search
    * @throws RegexException when the search takes too many steps
    */
   public boolean isIn(byte[] a, int off, int len, LongConsumer spend) {
