@@ -232,8 +232,10 @@ public final class CheckpointService {
       events.drop();
     }
     remember(data);
+    AppendLogService log = engine.persistence.durability();
     Polling.await(
-        "the rewrite of the append log", () -> !engine.persistence.durability().isIncomplete());
+        "the rewrite of the append log",
+        () -> !log.isIncomplete() && !log.aofRewriter().isRunning());
   }
 
   private void swap(DatasetLoader.Copy copy, AppendLogService.Replacement whileLocked)
