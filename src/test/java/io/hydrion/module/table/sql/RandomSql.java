@@ -1345,7 +1345,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     boolean isWithinDay = oneIn(2);
     String unit = any(isWithinDay ? TIME_UNITS : DATE_UNITS);
     String anyUnit = isWithinDay && oneIn(3) ? any(FRACTIONS) : unit;
-    Kind shifted = isWithinDay ? Kind.TIMESTAMP : of.kind;
+    Kind kind = isWithinDay ? Kind.TIMESTAMP : of.kind;
     String count = "(" + ofKind(columns, Kind.I64) + " % 90)";
     return switch (random.nextInt(9)) {
       case 0 -> {
@@ -1354,11 +1354,11 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
         int n = random.nextInt(90);
         String by =
             interval.formatted(n, unit, n, unit) + (isWithinDay ? any("", " * " + count) : "");
-        yield typed("(" + time + any(" + ", " - ") + by + ")", shifted);
+        yield shifted("(" + time + any(" + ", " - ") + by + ")", kind);
       }
       case 1, 2 -> {
         String start = either("TIMESTAMPADD(" + anyUnit + ", ", "(INTERVAL '1 " + anyUnit + "' * ");
-        yield typed(start + count + either(", ", " + ") + a + ")", shifted);
+        yield shifted(start + count + either(", ", " + ") + a + ")", kind);
       }
       case 3 -> {
         String fixed = isWithinDay ? anyUnit : any("DAY", "WEEK");
@@ -1389,5 +1389,12 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
    */
   private static Value typed(String sql, Kind kind) {
     return new Value(either("", "CAST(") + sql + either("", " AS " + kind + ")"), kind, true);
+  }
+
+  /** A date plus an interval is a timestamp in both databases, so both must convert it back. */
+  private static Value shifted(String sql, Kind kind) {
+    return kind == Kind.DATE
+        ? new Value("CAST(" + sql + " AS DATE)", kind, true)
+        : typed(sql, kind);
   }
 }
