@@ -39,8 +39,8 @@ import org.junit.jupiter.api.parallel.ResourceLock;
  * names a different Redis. In Spring, {@code LocalDeployment} and {@code Hydrion} are also beans,
  * and the tests may use JUnit 4 or TestNG.
  *
- * <p>When tests run in parallel, the classes with this annotation take turns, and so do their
- * tests. Otherwise a reset could remove the fixtures that another class is loading.
+ * <p>When tests run in parallel, the classes with this annotation run one at a time, and so do
+ * their tests. Otherwise a reset could remove the fixtures that another class is loading.
  */
 @Documented
 @Inherited

@@ -48,8 +48,8 @@ final class Retrieval {
   /*
    * Matches come from a snapshot, but their contents from the keys, later. A key that has changed in
    * between is matched again, alone and under its lock. If it no longer matches, it is dropped, and
-   * the next match takes its place. But if a transaction has changed it and other documents, the query starts over and
-   * holds all shards, since it may have read that transaction's other keys before the change.
+   * the next match takes its place. But if a transaction has changed it and other documents, the
+   * query starts over and holds all shards, since it may have read those before the change.
    */
 
   /** The heap bytes per match kept in the top-N ranking. */
