@@ -10,7 +10,8 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 logs=$root/target/ci
 java_home=$(./hydrion java-home)
-background=()
+# Each lane is a niceness and the steps that run one after another with it, beside the other steps.
+lanes=()
 
 # The script's first comment is its help, and names its steps in their order.
 usage() {
@@ -140,14 +141,23 @@ run_step() {
   after_step "$((SECONDS - began))"
 }
 
-run_background() {
+run_lane() {
   local each
-  renice -n 19 -p "$BASHPID" >/dev/null
-  for each in "${background[@]}"; do run_step "$each"; done
+  renice -n "$1" -p "$BASHPID" >/dev/null
+  for each in "${@:2}"; do run_step "$each"; done
+}
+
+# Starts the lane that begins with the step $1, if there is one.
+start_lane() {
+  local lane words
+  for lane in "${lanes[@]}"; do
+    read -ra words <<<"$lane"
+    [ "${words[1]}" != "$1" ] || { run_lane "${words[@]}" & }
+  done
 }
 
 # Runs the steps that are named, or all, up to the first that fails, unless $keep_going is set.
-# In a run of all, the steps in $background run one after another at the lowest priority, beside the steps that follow the first of them.
+# In a run of all, a lane starts when its first step is reached.
 # The script defines after_step, which is called with the seconds that $step has taken. The function that
 # $after_run names is called at the end, with the named steps.
 run_steps() {
@@ -157,10 +167,10 @@ run_steps() {
   mkdir -p "$logs"
   touch "$work/counts"
   for step in "${steps[@]}"; do
-    if [ $# -gt 0 ] || [[ " ${background[*]} " != *" $step "* ]]; then
+    if [ $# -gt 0 ] || [[ " ${lanes[*]} " != *" $step "* ]]; then
       run_step "$step"
-    elif [ "$step" = "${background[0]}" ]; then
-      run_background &
+    else
+      start_lane "$step"
     fi
     [ -n "${keep_going:-}" ] || has_no_failure || break
   done
