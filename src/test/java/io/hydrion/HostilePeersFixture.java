@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.CodedOutputStream;
 import io.hydrion.cli.Main;
+import io.hydrion.testing.Program;
 import io.hydrion.testing.RawHttp2;
 import io.hydrion.testing.TestPorts;
 import io.hydrion.util.Bytes;
@@ -98,7 +99,8 @@ abstract class HostilePeersFixture {
       for (Socket socket : sockets) {
         socket.close();
       }
-      Files.readAllLines(directory.resolve("out")).stream().limit(30).forEach(System.out::println);
+      List<String> log = Files.readAllLines(directory.resolve("out"));
+      log.stream().skip(Math.max(0, log.size() - 30)).forEach(System.out::println);
     }
   }
 
@@ -119,6 +121,24 @@ abstract class HostilePeersFixture {
         socket.close();
       }
     }
+  }
+
+  interface Step {
+    void run() throws IOException;
+  }
+
+  /** Runs a step on a connection that the server may have closed. */
+  static void unlessClosed(Step step) throws IOException {
+    try {
+      step.run();
+    } catch (SocketException | EOFException closedByTheServer) {
+      // Closing an attacker is one of the server's defences.
+    }
+  }
+
+  void signal(String name) throws IOException, InterruptedException {
+    Process kill = Program.KILL.command("-" + name, Long.toString(process.pid())).start();
+    assertThat(kill.waitFor()).isZero();
   }
 
   static Attack send(String text) {

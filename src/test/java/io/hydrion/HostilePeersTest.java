@@ -243,6 +243,75 @@ class HostilePeersTest extends HostilePeersFixture {
     assertClientsAreClosed();
   }
 
+  /**
+   * The server is stopped while the requests are sent, so that its event loops read all of them
+   * before they run any of the work that the requests cause.
+   */
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          /get/a                            | secret | true  |
+          /get/a                            | secret | false |
+          /get/a                            | wrong  | true  |
+          /get/a                            | wrong  | false |
+          /blpop/b/0                        | secret | true  |
+          /blpop/b/0                        | secret | false |
+          /subscribe/a                      | secret | true  |
+          /subscribe/a                      | secret | false |
+          /metrics                          | secret | false |
+          /pipeline                         | secret | false | [["GET","a"],["BLPOP","b",0]]
+          /pipeline                         | secret | false | [["INCR","n"],["GET","a"]]
+          /pipeline                         | secret | false | [["INCR","n"],["MGET","a","a","a"]]
+          /eventstore.EventStore/ReadStream | secret | true  | e
+          /eventstore.EventStore/ReadStream | secret | false | e
+          """)
+  void burstsOfHttp2Requests(String path, String password, boolean isCancelled, String body)
+      throws Exception {
+    start(128, "--appendonly", "yes", "--appendfsync", "always");
+    client.set("a", "x".repeat(60_000));
+    command("EVENT.APPEND e", new byte[60_000]);
+    boolean isGrpc = path.contains("EventStore");
+    String[] headers = {
+      "authorization", "Bearer " + password, "content-type", isGrpc ? "application/grpc" : "*/*"
+    };
+    List<RawHttp2> clients = new ArrayList<>();
+    attack(
+        httpPort,
+        500,
+        socket -> {
+          RawHttp2 http2 = new RawHttp2(socket, 0);
+          http2.request("GET", "/ping", false, "authorization", "Bearer " + password);
+          http2.sync();
+          clients.add(http2);
+        });
+
+    signal("STOP");
+    for (RawHttp2 http2 : clients) {
+      for (int i = 0; i < (isCancelled ? 300 : 99); i++) {
+        int stream = http2.request(body == null ? "GET" : "POST", path, body != null, headers);
+        if (body != null) {
+          http2.lastData(
+              stream, isGrpc ? message(false, 3, Bytes.of("\n\1" + body)) : Bytes.of(body));
+        }
+        if (isCancelled) {
+          http2.cancel(stream);
+        }
+      }
+      unlessClosed(http2::flush);
+    }
+    signal("CONT");
+
+    for (RawHttp2 http2 : clients) {
+      unlessClosed(http2::sync);
+    }
+    for (Socket socket : sockets) {
+      socket.close();
+    }
+    await().until(() -> info("connected_clients") == 1);
+  }
+
   @Test
   void smallResponsesWithAWindowOfZero() throws IOException {
     start(128);

@@ -2,6 +2,7 @@ package io.hydrion.server;
 
 import io.hydrion.durability.AppendLogService;
 import io.hydrion.execution.Worker;
+import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.PendingReplies;
@@ -29,9 +30,12 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -90,6 +94,14 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   private final User user;
   private final Deque<Call> calls = new ArrayDeque<>();
   private final List<OwnedBytes> served = new ArrayList<>();
+
+  /**
+   * The replies that wait for the append log or for replicas, by the result that they complete.
+   * Those waits cannot be cancelled, so they refer only to the result.
+   */
+  private final Map<CompletableFuture<OwnedBytes>, OwnedBytes> unconfirmed =
+      new ConcurrentHashMap<>();
+
   private boolean isDisconnected;
   private ReplyBarrier servedBarrier = ReplyBarrier.NONE;
 
@@ -108,6 +120,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   private static final class Call {
     final byte[] request;
     final int length;
+    final IntConsumer onWait;
     final CompletableFuture<OwnedBytes> result = new CompletableFuture<>();
     byte[] replies = Bytes.EMPTY;
     int repliesLength;
@@ -127,7 +140,11 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     /** Whether replies beyond the size limit have been kept, so that no more commands may run. */
     boolean isFull;
 
-    Call(byte[] request, int length) {
+    /** The number of evicted clients when this call last yielded to their cleanup. */
+    long evictionsSeen = -1;
+
+    Call(byte[] request, int length, IntConsumer onWait) {
+      this.onWait = onWait;
       this.length = length;
       this.request = request;
     }
@@ -208,7 +225,17 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
    * #call(byte[])}, but returns the replies without copying them.
    */
   public CompletableFuture<OwnedBytes> call(byte[] request, int length) {
-    Call call = new Call(request, length);
+    return call(request, length, bytes -> {});
+  }
+
+  /**
+   * Like {@link #call(byte[], int)}, for a caller that accounts for the replies while they wait.
+   *
+   * @param onWait is called on the executor whenever the call has to wait, with the bytes of its
+   *     replies so far that the session does not count
+   */
+  public CompletableFuture<OwnedBytes> call(byte[] request, int length, IntConsumer onWait) {
+    Call call = new Call(request, length, onWait);
     executor.execute(
         () -> {
           session.activity().inputBytes += length;
@@ -225,15 +252,32 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     for (Call call; !isSuspended && (call = calls.peek()) != null; ) {
       if (session.isClosing()) {
         calls.remove();
-        fail(call);
-      } else if (run(call)) {
+        fail(call.result);
+      } else if (!mustYield(call) && run(call)) {
         calls.remove();
         completeWhenSafe(call);
-      } else if (!isSuspended) {
-        executor.execute(this::run); // requeue, so that the executor's other clients run first
-        return;
+      } else {
+        call.onWait.accept(Math.max(0, call.replies.length - repliesBytes));
+        if (!isSuspended) {
+          executor.execute(this::run); // requeue, so that the executor's other clients run first
+          return;
+        }
       }
     }
+  }
+
+  /**
+   * Whether a call should first let the executor close evicted clients. Those tasks are queued
+   * behind all other calls, whose replies would fill the heap meanwhile. A call yields once for
+   * each round of evictions, so that it does not spin while another thread is slow to close them.
+   */
+  private boolean mustYield(Call call) {
+    ClientMemory clients = backend.context().clientMemory();
+    if (!clients.isBacklogged() || call.evictionsSeen == clients.evictedClients()) {
+      return false;
+    }
+    call.evictionsSeen = clients.evictedClients();
+    return true;
   }
 
   /**
@@ -427,19 +471,35 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     session.activity().outputBytes += call.repliesLength;
     OwnedBytes replies = new OwnedBytes(call.replies, call.repliesLength, true);
     PendingReplies pending = call.barrier.replicas();
+    long position = call.barrier.logPosition();
     if (session.isCutOff() || (session.isClosing() && isTruncated(replies))) {
-      fail(call);
-    } else if (pending == null) {
-      completeWhenLogged(call, replies);
+      fail(call.result);
+    } else if (pending == null && position == 0) {
+      call.result.complete(replies);
     } else {
-      backend
-          .replication()
-          .ackTracker()
-          .await(
-              pending,
-              isConfirmed ->
-                  completeWhenLogged(call, isConfirmed ? replies : refuse(pending, replies)));
+      unconfirmed.put(call.result, replies);
+      call.onWait.accept(call.replies.length);
+      if (pending == null) {
+        completeWhenLogged(call.result, position);
+      } else {
+        completeWhenReplicated(call.result, pending, position);
+      }
     }
+  }
+
+  private void completeWhenReplicated(
+      CompletableFuture<OwnedBytes> result, PendingReplies pending, long position) {
+    backend
+        .replication()
+        .ackTracker()
+        .await(
+            pending,
+            isConfirmed -> {
+              if (!isConfirmed) {
+                unconfirmed.computeIfPresent(result, (any, replies) -> refuse(pending, replies));
+              }
+              completeWhenLogged(result, position);
+            });
   }
 
   /**
@@ -456,28 +516,34 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     return new OwnedBytes(refused, refused.length, true);
   }
 
-  private void completeWhenLogged(Call call, OwnedBytes replies) {
-    long position = call.barrier.logPosition();
-    if (position == 0
-        || durability.whenAcknowledged(position, new Acknowledgement(call, replies))) {
-      call.result.complete(replies);
+  private void completeWhenLogged(CompletableFuture<OwnedBytes> result, long position) {
+    Acknowledgement acknowledgement = new Acknowledgement(result, unconfirmed);
+    if (position == 0 || durability.whenAcknowledged(position, acknowledgement)) {
+      acknowledgement.reached(position);
     }
   }
 
-  private static void fail(Call call) {
-    call.result.completeExceptionally(new IllegalStateException("the client has been closed"));
+  private static void fail(CompletableFuture<OwnedBytes> result) {
+    result.completeExceptionally(new IllegalStateException("the client has been closed"));
   }
 
-  private record Acknowledgement(Call call, OwnedBytes replies) implements LogWaiter {
+  private record Acknowledgement(
+      CompletableFuture<OwnedBytes> result,
+      Map<CompletableFuture<OwnedBytes>, OwnedBytes> unconfirmed)
+      implements LogWaiter {
     @Override
     public void reached(long position) {
-      call.result.complete(replies);
+      OwnedBytes replies = unconfirmed.remove(result);
+      if (replies != null) {
+        result.complete(replies);
+      }
     }
 
     @Override
     public void failed(long position, LogFailure why) {
+      unconfirmed.remove(result);
       IOException cause = new IOException("the append log has failed: " + why.text());
-      call.result.completeExceptionally(new UncheckedIOException(cause));
+      result.completeExceptionally(new UncheckedIOException(cause));
     }
   }
 
@@ -613,9 +679,21 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
         () -> {
           backend.clients().disconnected(session);
           dropServed();
+          dropUnconfirmed();
           isSuspended = false;
           run();
         });
+  }
+
+  /**
+   * Fails the calls of a remote client that wait for the log or for replicas, because their memory
+   * is no longer counted. The calls of an embedded client still get their replies.
+   */
+  private void dropUnconfirmed() {
+    if (repliesMax != 0) {
+      unconfirmed.keySet().forEach(LocalConnection::fail);
+      unconfirmed.clear();
+    }
   }
 
   /**

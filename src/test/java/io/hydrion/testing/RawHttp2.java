@@ -26,6 +26,7 @@ public final class RawHttp2 {
   private static final int ACK = 1;
   private static final int END_HEADERS = 4;
   private static final int PRIORITY = 32;
+  private static final int CANCEL = 8;
   private static final int FRAME_MAX = 16_384;
 
   private record Frame(int type, int flags, int stream, byte[] payload) {}
@@ -101,6 +102,16 @@ public final class RawHttp2 {
   public void grant(int stream, int bytes) throws IOException {
     frame(WINDOW_UPDATE, 0, stream, ByteBuffer.allocate(4).putInt(bytes).array());
     flush();
+  }
+
+  /** Ends a request with a short body, without flushing it. */
+  public void lastData(int stream, byte[] bytes) {
+    frame(DATA, END_STREAM, stream, bytes);
+  }
+
+  /** Cancels a request. */
+  public void cancel(int stream) {
+    frame(RST_STREAM, 0, stream, ByteBuffer.allocate(4).putInt(CANCEL).array());
   }
 
   /** Ends a request and flushes all buffered frames. */

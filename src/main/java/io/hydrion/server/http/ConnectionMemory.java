@@ -48,6 +48,8 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
   // The extra memory of a TLS connection, including a partly received record.
   private static final int TLS_BYTES = 48 * 1024;
   private static final int REQUEST_BYTES = 3072;
+  // The extra memory of an HTTP/2 request, most of which is Vert.x's queue for its body.
+  private static final int STREAM_BYTES = 5120;
   private static final int HEADER_BYTES = 128;
   private static final int WRITE_BYTES = 256;
 
@@ -81,6 +83,9 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
 
   /** The bytes held by the request of each open HTTP/2 stream, by stream id. */
   private final Map<Integer, Long> streams = new HashMap<>();
+
+  /** The bytes of closed HTTP/2 streams that are still charged; see {@link #closed}. */
+  private long closedBytes;
 
   /** The large request bodies that have been admitted and are still arriving. */
   private final Set<BodyAdmission> arriving = new HashSet<>();
@@ -231,7 +236,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
       return;
     }
     http2 = handler;
-    Http2Faults.connected(handler);
+    Http2Faults.connected(handler, this::admits);
     backlog = new Http2Backlog(handler.decoder(), readers::get);
     handler.decoder().frameListener(backlog);
     inputBytes += HTTP2_BYTES;
@@ -241,8 +246,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
             new Http2ConnectionAdapter() {
               @Override
               public void onStreamClosed(Http2Stream stream) {
-                Long bytes = streams.remove(stream.id());
-                addInput(bytes == null ? 0 : -bytes);
+                closed(stream.id());
               }
             });
     limitHeaderTable(handler);
@@ -251,6 +255,37 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
           inputBytes += SETTINGS_BYTES;
           limitHeaderTable(handler);
         });
+  }
+
+  /**
+   * Whether to accept headers on an HTTP/2 stream. An event loop reads all its ready sockets before
+   * it frees anything, and one read can start hundreds of requests. So while evicted clients still
+   * hold the memory, a connection gets no more than one request at a time.
+   */
+  private boolean admits(int stream) {
+    boolean isAlone = streams.isEmpty() && closedBytes == 0;
+    return streams.containsKey(stream) || (!isCutOff() && (isAlone || !clients.isBacklogged()));
+  }
+
+  /**
+   * Stops charging for an HTTP/2 stream once the event loop has run the tasks that are queued for
+   * it. Until then they keep its objects, even if the client has cancelled the request.
+   */
+  private void closed(int stream) {
+    Long bytes = streams.remove(stream);
+    if (bytes == null || !socket.channel().isActive()) {
+      return;
+    }
+    if (closedBytes == 0) {
+      socket.executor().execute(this::releaseClosed);
+    }
+    closedBytes += bytes;
+  }
+
+  private void releaseClosed() {
+    inputBytes -= closedBytes;
+    closedBytes = 0;
+    report();
   }
 
   /**
@@ -333,8 +368,8 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
       inputBytes += bytes - headBytes;
       headBytes = bytes;
     } else if (isOpen(request)) {
-      streams.put(request.streamId(), bytes);
-      inputBytes += bytes;
+      streams.put(request.streamId(), STREAM_BYTES + bytes);
+      addInput(STREAM_BYTES + bytes);
     }
   }
 

@@ -27,9 +27,7 @@ final class EventLoopServer extends VerticleBase {
 
   /**
    * How many requests an HTTP/2 client may cancel in a second before its connection is closed as a
-   * flood. Cancelling is the normal way to end a gRPC subscription, or to stop reading early. But a
-   * cancelled request no longer counts towards {@link #STREAMS_MAX}, and still takes about 6 KB
-   * until its event loop gets to it.
+   * flood. Cancelling is the normal way to end a gRPC subscription, or to stop reading early.
    */
   private static final int RESETS_PER_SECOND = 400;
 

@@ -65,6 +65,9 @@ public final class Exchange {
    */
   private @Nullable BodyReader reader;
 
+  /** The part of {@link #inputBytes} for replies whose call is waiting. */
+  private int waitingBytes;
+
   private long arrivedBytes;
 
   /** The admission control state of a large request body, or null if the body is small. */
@@ -392,10 +395,17 @@ public final class Exchange {
     holdInput(reader != null && reader.fills(commands) ? 0 : commands.array().length);
     isRunning = true;
     session
-        .call(commands.array(), commands.length())
+        .call(commands.array(), commands.length(), this::holdWaitingReplies)
         .whenComplete(
             (replies, failure) ->
                 connection.execute(() -> finish(commands, replies, failure, isConverted, then)));
+  }
+
+  private void holdWaitingReplies(int bytes) {
+    if (bytes != waitingBytes) {
+      holdInput(Math.max(bytes - waitingBytes, -inputBytes));
+      waitingBytes = bytes;
+    }
   }
 
   private void finish(
@@ -406,6 +416,7 @@ public final class Exchange {
       Consumer<OutputBuffer> then) {
     assert confinement.holds();
     isRunning = false;
+    holdWaitingReplies(0);
     if (context.response().closed()) {
       return;
     }

@@ -473,6 +473,8 @@ public final class HttpClientConnection extends ChannelDuplexHandler
       applyName(session);
       idle.push(session);
     } else {
+      // Closing takes effect later, but the session must not count beside the one that replaces it.
+      backend.context().sessions().remove(session.session());
       session.close();
       if (idle.isEmpty() && busy.isEmpty() && requireNonNull(channel).isActive()) {
         // Replace the connection's last session, so that the open connection still counts towards

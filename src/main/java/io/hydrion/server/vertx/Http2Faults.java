@@ -12,6 +12,7 @@ import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.handler.codec.http2.Http2Stream;
 import io.vertx.core.http.HttpConnection;
 import java.lang.reflect.Field;
+import java.util.function.IntPredicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -39,11 +40,17 @@ public final class Http2Faults {
     LOG.debug("An HTTP/2 connection has failed: {}", cause.toString());
   }
 
-  public static void connected(Http2ConnectionHandler handler) {
+  /**
+   * Installs the workarounds on a connection.
+   *
+   * @param admits says whether to accept the headers of the HTTP/2 stream with a given id; if not,
+   *     the stream is refused before Vert.x allocates anything for it
+   */
+  public static void connected(Http2ConnectionHandler handler, IntPredicate admits) {
     Http2Connection.Listener vertx = (Http2Connection.Listener) handler;
     handler.connection().removeListener(vertx);
     handler.connection().addListener(new Closings(vertx));
-    handler.decoder().frameListener(new Heads(handler));
+    handler.decoder().frameListener(new Heads(handler, admits));
   }
 
   /**
@@ -81,15 +88,17 @@ public final class Http2Faults {
   }
 
   /**
-   * Closes the HTTP/2 stream of a malformed request, because Vert.x throws if the connection fails
-   * while that stream is still open.
+   * Closes the HTTP/2 stream of a malformed or refused request, because Vert.x throws if the
+   * connection fails while that stream is still open.
    */
   private static final class Heads extends Http2FrameListenerDecorator {
-    private final Http2Connection connection;
+    private final Http2ConnectionHandler handler;
+    private final IntPredicate admits;
 
-    Heads(Http2ConnectionHandler handler) {
+    Heads(Http2ConnectionHandler handler, IntPredicate admits) {
       super(handler.decoder().frameListener());
-      connection = handler.connection();
+      this.handler = handler;
+      this.admits = admits;
     }
 
     /** Netty's decoder calls only this overload of {@code onHeadersRead}. */
@@ -104,9 +113,13 @@ public final class Http2Faults {
         int padding,
         boolean isLast)
         throws Http2Exception {
-      Http2Stream stream = connection.stream(id);
+      Http2Stream stream = handler.connection().stream(id);
       try {
-        super.onHeadersRead(ctx, id, headers, dependency, weight, isExclusive, padding, isLast);
+        if (admits.test(id)) {
+          super.onHeadersRead(ctx, id, headers, dependency, weight, isExclusive, padding, isLast);
+        } else {
+          handler.resetStream(ctx, id, Http2Error.REFUSED_STREAM.code(), ctx.newPromise());
+        }
       } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
         // The request has an invalid method or host.
         stream.close();

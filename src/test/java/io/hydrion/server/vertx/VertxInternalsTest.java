@@ -95,7 +95,7 @@ class VertxInternalsTest {
           assertThatCode(() -> Http2Faults.afterPreface(handler))
               .as("the handler has its connection in a field")
               .doesNotThrowAnyException();
-          assertThatCode(() -> Http2Faults.connected(handler))
+          assertThatCode(() -> Http2Faults.connected(handler, stream -> true))
               .as("the handler listens to its connection")
               .doesNotThrowAnyException();
         });
