@@ -121,15 +121,15 @@ totals() {
 has_no_failure() { [[ $(totals "${1:-}") == *' 0 failed'* ]]; }
 
 run_step() {
-  local step=$1 began=$SECONDS status verdict=ok
+  local step=$1 began=$SECONDS status verdict=ok TIMEFORMAT='%0U + %0S'
   set +e
-  (
+  { time (
     set -e
     # The README's command must work before anything is installed.
     # A step in the background may be installing too, so the steps take turns.
     [ "$step" = verify ] || { flock 9; once install_programs 9>&-; } 9>"$work/install.lock"
     "$step"
-  ) </dev/null >"$logs/$step.log" 2>&1
+  ) </dev/null >"$logs/$step.log" 2>&1; } 2>"$work/$step.cpu"
   status=$?
   set -e
   if [ "$status" -ne 0 ]; then
@@ -137,7 +137,7 @@ run_step() {
     ! has_no_failure "$step" || count 0 1 0
     printf '\n== the end of target/ci/%s.log\n%s\n\n' "$step" "$(tail -n 400 "$logs/$step.log")"
   fi
-  printf '%-6s %-12s %5d s   %s\n' "$verdict" "$step" "$((SECONDS - began))" "$(totals "$step")"
+  printf '%-6s %-12s %5d s %5d s of CPU   %s\n' "$verdict" "$step" "$((SECONDS - began))" "$(($(tail -n 1 "$work/$step.cpu")))" "$(totals "$step")"
   after_step "$((SECONDS - began))"
 }
 

@@ -41,9 +41,10 @@ def build(folder):
 
 
 def is_undecided(ratios, rounds, max_loss):
-    """Whether a case has about as many launches above the bound as below it."""
-    above = [median(ratios[i:i + rounds]) > 1 + max_loss / 100 for i in range(0, len(ratios), rounds)]
-    return abs(above.count(True) - above.count(False)) < 2
+    """Whether a case has about as many launches above the bound as below it. One launch within half the bound is enough."""
+    losses = [(median(ratios[i:i + rounds]) - 1) * 100 for i in range(0, len(ratios), rounds)]
+    above = sum(loss > max_loss for loss in losses)
+    return max(losses) > max_loss / 2 and abs(2 * above - len(losses)) < 2
 
 
 def main():
