@@ -148,7 +148,8 @@ class FullCacheTest extends FullCacheFixture {
       assertThatCode(flood).doesNotThrowAnyException();
     }
     assertThat(write(MB, 10_000)).isZero();
-    assertThat(info("used_memory_dataset")).isGreaterThan((isLoaded ? 70 : 90) * MB);
+    // Scripts of either kind may take a quarter of maxmemory.
+    assertThat(info("used_memory_dataset")).isGreaterThan(70 * MB);
   }
 
   @Test
