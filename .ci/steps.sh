@@ -143,7 +143,7 @@ run_step() {
 
 run_lane() {
   local each
-  renice -n "$1" -p "$BASHPID" >/dev/null
+  renice -n "$1" -p "$BASHPID" >/dev/null || true # only root may lower the niceness of a run
   for each in "${@:2}"; do run_step "$each"; done
 }
 
@@ -152,7 +152,7 @@ start_lane() {
   local lane words
   for lane in "${lanes[@]}"; do
     read -ra words <<<"$lane"
-    [ "${words[1]}" != "$1" ] || { run_lane "${words[@]}" & }
+    [ "${words[1]}" != "$1" ] || { run_lane "${words[@]}" & lane_jobs+=("$! $1"); }
   done
 }
 
@@ -161,7 +161,7 @@ start_lane() {
 # The script defines after_step, which is called with the seconds that $step has taken. The function that
 # $after_run names is called at the end, with the named steps.
 run_steps() {
-  local step steps=("$@")
+  local step steps=("$@") job lane_jobs=()
   [ $# -gt 0 ] || steps=("${all_steps[@]}")
   for step in "${steps[@]}"; do [[ " ${all_steps[*]} " == *" $step "* ]] || usage "$step"; done
   mkdir -p "$logs"
@@ -174,7 +174,10 @@ run_steps() {
     fi
     [ -n "${keep_going:-}" ] || has_no_failure || break
   done
-  wait
+  for job in "${lane_jobs[@]}"; do
+    step=${job#* }
+    wait "${job% *}" || { count 0 1 0 && echo "FAILED the lane of $step has ended before its last step"; }
+  done
   "${after_run:-true}" "$@"
   printf '\n%d minutes\n%s\n' "$(((SECONDS + 30) / 60))" "$(totals)"
   has_no_failure
