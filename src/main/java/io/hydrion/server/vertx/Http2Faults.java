@@ -118,6 +118,7 @@ public final class Http2Faults {
         if (admits.test(id)) {
           super.onHeadersRead(ctx, id, headers, dependency, weight, isExclusive, padding, isLast);
         } else {
+          stream.close(); // first, because a failed write is a failure of the connection
           handler.resetStream(ctx, id, Http2Error.REFUSED_STREAM.code(), ctx.newPromise());
         }
       } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
