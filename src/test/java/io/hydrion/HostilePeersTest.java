@@ -17,6 +17,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
@@ -310,6 +311,55 @@ class HostilePeersTest extends HostilePeersFixture {
       socket.close();
     }
     await().until(() -> info("connected_clients") == 1);
+  }
+
+  /**
+   * The replica never acknowledges anything, so each write waits long after its client has left.
+   */
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          /streams/e                        | {"data":"eA=="}
+          /eventstore.EventStore/Append     | 0a01651a0178
+          /eventstore.EventStore/AppendMany | 0a060a01651a0178
+          """)
+  void cancelledWritesThatWaitForAReplica(String path, String body) throws Exception {
+    start(64, "--min-replicas-sync-timeout", "600000", "--repl-timeout", "600");
+    command("EVENT.APPEND e", new byte[1]);
+    Socket replica = connect(port);
+    send("AUTH secret\r\nPSYNC ? -1\r\n").run(replica);
+    await()
+        .until(
+            () -> {
+              send("REPLCONF ACK 0\r\n").run(replica);
+              return client.info("replication").contains("state=online");
+            });
+    client.configSet("min-replicas-sync", "1");
+    boolean isGrpc = path.contains("EventStore");
+    byte[] bytes = isGrpc ? HexFormat.of().parseHex(body) : Bytes.of(body);
+    String[] headers = new String[90]; // the padding makes each request hold more memory
+    Arrays.setAll(headers, i -> i % 2 == 0 ? "x-padding" : "x".repeat(120));
+    headers[0] = "authorization";
+    headers[1] = "Bearer secret";
+    headers[2] = "content-type";
+    headers[3] = isGrpc ? "application/grpc" : "application/json";
+
+    for (int round = 0; round < 25; round++) {
+      try (Socket socket = connect(httpPort)) {
+        socket.setTcpNoDelay(true);
+        RawHttp2 http2 = new RawHttp2(socket, MB);
+        int[] streams = new int[99];
+        for (int i = 0; i < streams.length; i++) {
+          streams[i] = http2.request("POST", path, true, headers);
+          http2.lastData(streams[i], isGrpc ? message(false, bytes.length, bytes) : bytes);
+        }
+        http2.sync();
+        Arrays.stream(streams).forEach(http2::cancel);
+        http2.sync();
+      }
+    }
   }
 
   @Test

@@ -91,15 +91,17 @@ public final class ReplicaAckTracker {
   /**
    * Notifies the listener once, when replicas have confirmed the replies' changes or the wait
    * fails. This may happen before the method returns.
+   *
+   * @return cancels the wait, for a client that has left
    */
-  public void await(PendingReplies replies, Listener listener) {
-    await(replies.offset(), () -> isConfirmed(replies), listener);
+  public Runnable await(PendingReplies replies, Listener listener) {
+    return await(replies.offset(), () -> isConfirmed(replies), listener);
   }
 
-  private void await(long offset, BooleanSupplier isConfirmed, Listener listener) {
+  private Runnable await(long offset, BooleanSupplier isConfirmed, Listener listener) {
     if (isConfirmed.getAsBoolean()) {
       listener.ended(true);
-      return;
+      return () -> {};
     }
     long nanosMax = TimeUnit.MILLISECONDS.toNanos(settings.get(MIN_REPLICAS_SYNC_TIMEOUT));
     Wait wait = new Wait(isConfirmed, clock.nanos() + nanosMax, listener);
@@ -110,6 +112,7 @@ public final class ReplicaAckTracker {
       end(wait, true);
     }
     planCheck();
+    return () -> waits.remove(wait);
   }
 
   /**

@@ -96,8 +96,8 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   private final List<OwnedBytes> served = new ArrayList<>();
 
   /**
-   * The replies that wait for the append log or for replicas, by the result that they complete.
-   * Those waits cannot be cancelled, so they refer only to the result.
+   * The replies that wait for the append log or for replicas, by the result that they complete. A
+   * wait for the log cannot be cancelled, so it refers only to the result.
    */
   private final Map<CompletableFuture<OwnedBytes>, OwnedBytes> unconfirmed =
       new ConcurrentHashMap<>();
@@ -489,17 +489,20 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   private void completeWhenReplicated(
       CompletableFuture<OwnedBytes> result, PendingReplies pending, long position) {
-    backend
-        .replication()
-        .ackTracker()
-        .await(
-            pending,
-            isConfirmed -> {
-              if (!isConfirmed) {
-                unconfirmed.computeIfPresent(result, (any, replies) -> refuse(pending, replies));
-              }
-              completeWhenLogged(result, position);
-            });
+    Runnable cancel =
+        backend
+            .replication()
+            .ackTracker()
+            .await(
+                pending,
+                isConfirmed -> {
+                  if (!isConfirmed) {
+                    unconfirmed.computeIfPresent(
+                        result, (any, replies) -> refuse(pending, replies));
+                  }
+                  completeWhenLogged(result, position);
+                });
+    result.whenComplete((replies, failure) -> cancel.run());
   }
 
   /**
@@ -527,6 +530,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     result.completeExceptionally(new IllegalStateException("the client has been closed"));
   }
 
+  @SuppressWarnings("CollectionUndefinedEquality") // the results are compared by identity
   private record Acknowledgement(
       CompletableFuture<OwnedBytes> result,
       Map<CompletableFuture<OwnedBytes>, OwnedBytes> unconfirmed)

@@ -2,6 +2,7 @@ package io.hydrion.server.http;
 
 import static io.hydrion.config.Directives.HTTP_MAX_BODY_SIZE;
 import static io.netty.handler.codec.http2.Http2CodecUtil.DEFAULT_WINDOW_SIZE;
+import static java.util.Objects.requireNonNull;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
@@ -30,6 +31,8 @@ import io.vertx.core.http.HttpVersion;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -199,6 +202,26 @@ public final class Exchange {
   /** Runs a step when the response has ended, or the client has gone. */
   public void onEnd(Runnable step) {
     context.addEndHandler(any -> step.run());
+  }
+
+  /** See {@link #untilEnd(RoutingContext, BiConsumer)}. */
+  public <T> BiConsumer<T, @Nullable Throwable> untilEnd(BiConsumer<T, @Nullable Throwable> step) {
+    return untilEnd(context, step);
+  }
+
+  /**
+   * Returns a callback for the outcome of an operation, which runs a step on the client's event
+   * loop. Once the response has ended, the callback does nothing and no longer refers to the
+   * request: the operation may wait much longer, while the request's memory is no longer counted.
+   */
+  public static <T> BiConsumer<T, @Nullable Throwable> untilEnd(
+      RoutingContext context, BiConsumer<T, @Nullable Throwable> step) {
+    HttpClientConnection connection = HttpClientConnection.of(context.request());
+    AtomicReference<BiConsumer<T, @Nullable Throwable>> target =
+        new AtomicReference<>(
+            (result, failure) -> connection.execute(() -> step.accept(result, failure)));
+    context.addEndHandler(any -> target.set((result, failure) -> {}));
+    return (result, failure) -> requireNonNull(target.get()).accept(result, failure);
   }
 
   public Backend backend() {

@@ -19,6 +19,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,12 +34,23 @@ final class AppendCall {
   private static final int RESULT_BYTES = 128;
 
   /** The results of a batch of appends, and how many are still outstanding. */
-  private record Batch(List<Proto.AppendResult> results, AtomicInteger missing) {}
+  private record Batch(
+      List<Proto.AppendResult> results,
+      AtomicInteger missing,
+      BiConsumer<Batch, @Nullable Throwable> whenDone) {
+    /** Records that one more result has arrived, or that all events are submitted. */
+    void arrived() {
+      if (missing.decrementAndGet() == 0) {
+        whenDone.accept(this, null);
+      }
+    }
+  }
 
   private final GrpcCall call;
   private final ThreadConfinement confinement = new ThreadConfinement();
   private final EventService events;
   private final Deque<Batch> pending = new ArrayDeque<>();
+  private final BiConsumer<Batch, @Nullable Throwable> whenDone;
 
   /** Completes when the latest batch has been submitted; keeps the order while the store opens. */
   private CompletableFuture<?> submitted = CompletableFuture.completedFuture(null);
@@ -48,6 +60,8 @@ final class AppendCall {
   AppendCall(GrpcCall call, EventService events) {
     this.call = call;
     this.events = events;
+    whenDone = call.exchange.untilEnd((batch, none) -> respond());
+    call.exchange.onEnd(this::dropPending);
   }
 
   void begin() {
@@ -65,7 +79,8 @@ final class AppendCall {
     assert confinement.holds();
     int count = appends.size();
     Batch batch =
-        new Batch(Arrays.asList(new Proto.AppendResult[count]), new AtomicInteger(count + 1));
+        new Batch(
+            Arrays.asList(new Proto.AppendResult[count]), new AtomicInteger(count + 1), whenDone);
     pending.add(batch);
     call.exchange.hold((long) RESULT_BYTES * count);
     CompletableFuture<EventStore> opened = submitted.thenCompose(any -> events.whenOpen());
@@ -98,10 +113,10 @@ final class AppendCall {
           .whenComplete(
               (where, failure) -> {
                 batch.results.set(index, failure == null ? accepted(where) : refused(failure));
-                arrived(batch);
+                batch.arrived();
               });
     }
-    arrived(batch);
+    batch.arrived();
   }
 
   /** Charges a batch to the rate limits as a whole; returns why it is refused, or null. */
@@ -128,10 +143,10 @@ final class AppendCall {
     }
   }
 
-  /** Records that one more result of a batch has arrived, or that all its events are submitted. */
-  private void arrived(Batch batch) {
-    if (batch.missing.decrementAndGet() == 0) {
-      call.exchange.execute(this::respond);
+  /** Stops counting the batches whose responses can no longer be sent. */
+  private void dropPending() {
+    while (!pending.isEmpty()) {
+      call.exchange.free((long) RESULT_BYTES * pending.remove().results.size());
     }
   }
 

@@ -183,15 +183,14 @@ public final class EventGrpc implements Routes {
   /** Continues with the result of an operation on the call's event loop, or fails the call. */
   private static <T> void await(GrpcCall call, CompletableFuture<T> operation, Consumer<T> next) {
     operation.whenComplete(
-        (result, failure) ->
-            call.exchange.execute(
-                () -> {
-                  if (failure == null) {
-                    next.accept(result);
-                  } else {
-                    call.fail(failure);
-                  }
-                }));
+        call.exchange.<T>untilEnd(
+            (result, failure) -> {
+              if (failure == null) {
+                next.accept(result);
+              } else {
+                call.fail(failure);
+              }
+            }));
   }
 
   /** The name of an event stream, if the client may access it. */

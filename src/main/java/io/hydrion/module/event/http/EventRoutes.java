@@ -13,7 +13,6 @@ import io.hydrion.module.event.service.EventService;
 import io.hydrion.module.event.store.EventStore;
 import io.hydrion.module.event.store.StoreReads;
 import io.hydrion.server.http.Exchange;
-import io.hydrion.server.http.HttpClientConnection;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.http.JsonBody;
 import io.hydrion.server.http.OutputBuffer;
@@ -179,17 +178,16 @@ public final class EventRoutes implements Routes {
    */
   private static <T> void await(
       RoutingContext context, CompletableFuture<T> operation, Consumer<T> next) {
-    HttpClientConnection connection = HttpClientConnection.of(context.request());
     operation.whenComplete(
-        (result, failure) ->
-            connection.execute(
-                () -> {
-                  if (failure != null) {
-                    EventFailure.of(failure).send(context.response());
-                  } else if (!context.response().closed()) {
-                    next.accept(result);
-                  }
-                }));
+        Exchange.<T>untilEnd(
+            context,
+            (result, failure) -> {
+              if (failure != null) {
+                EventFailure.of(failure).send(context.response());
+              } else if (!context.response().closed()) {
+                next.accept(result);
+              }
+            }));
   }
 
   private static void respond(
