@@ -123,13 +123,13 @@ has_no_failure() { [[ $(totals "${1:-}") == *' 0 failed'* ]]; }
 run_step() {
   local step=$1 began=$SECONDS status verdict=ok TIMEFORMAT='%0U + %0S'
   set +e
-  { time (
+  { time { (
     set -e
     # The README's command must work before anything is installed.
     # A step in the background may be installing too, so the steps take turns.
     [ "$step" = verify ] || { flock 9; once install_programs 9>&-; } 9>"$work/install.lock"
     "$step"
-  ) </dev/null >"$logs/$step.log" 2>&1; } 2>"$work/$step.cpu"
+  ) </dev/null >"$logs/$step.log" 2>&1; }; } 2>"$work/$step.cpu"
   status=$?
   set -e
   if [ "$status" -ne 0 ]; then
@@ -163,7 +163,7 @@ start_lane() {
 run_steps() {
   local step steps=("$@") job lane_jobs=()
   [ $# -gt 0 ] || steps=("${all_steps[@]}")
-  for step in "${steps[@]}"; do [[ " ${all_steps[*]} " == *" $step "* ]] || usage "$step"; done
+  for step in "${steps[@]}"; do [[ $step != *' '* && " ${all_steps[*]} " == *" $step "* ]] || usage "$step"; done
   mkdir -p "$logs"
   touch "$work/counts"
   for step in "${steps[@]}"; do
