@@ -76,6 +76,9 @@ public final class Switchover {
 
   private static final long PROBE_MILLIS = 3000;
 
+  /** How long a primary that wants to hand over waits for the first replica to connect. */
+  private static final long CONNECT_MILLIS = 10_000;
+
   /**
    * How long a primary must have refused writes before it hands over, and how long it waits between
    * attempts.
@@ -127,7 +130,31 @@ public final class Switchover {
 
   /** Hands this node's role over to the best of some replicas, and returns whether that worked. */
   boolean handOver(Predicate<Node> among) {
+    // Right after a failover, no replica has connected to the new primary yet.
+    long until = now() + CONNECT_MILLIS;
+    while (now() < until && areAllConnecting(successors(cluster.id(), among))) {
+      server.context().clock().park(CATCH_UP_NANOS);
+    }
     return replace(cluster.id(), among, TAKE_OVER_MILLIS) == null;
+  }
+
+  /** Whether some of these replicas would take over, but none of those follows this primary yet. */
+  private boolean areAllConnecting(List<Node> replicas) {
+    List<Node> willing = replicas.stream().filter(this::isWilling).toList();
+    return !willing.isEmpty() && willing.stream().noneMatch(this::isConnected);
+  }
+
+  /** Whether both ends of a replica's link to this primary are up. */
+  private boolean isConnected(Node replica) {
+    return find(server.replication().replicas(), replica.id()) != null
+        && ask(replica, Kind.PROBE, HEALTHY_MILLIS).join().isEmpty();
+  }
+
+  private List<Node> successors(String primary, Predicate<Node> among) {
+    return cluster.view().topology().replicas(primary).stream()
+        .filter(node -> !node.hasFailed() && !node.info().refusesFailover())
+        .filter(among)
+        .toList();
   }
 
   /**
@@ -211,16 +238,13 @@ public final class Switchover {
    */
   private @Nullable String replace(String id, Predicate<Node> among, long timeoutMillis) {
     long until = now() + timeoutMillis;
-    Topology topology = cluster.view().topology();
-    Node primary = topology.node(id);
+    Node primary = cluster.view().topology().node(id);
     if (primary == null) {
       return NO_REPLICA;
     }
     Map<Node, CompletableFuture<String>> probes = new LinkedHashMap<>();
-    for (Node replica : topology.replicas(id)) {
-      if (!replica.hasFailed() && !replica.info().refusesFailover() && among.test(replica)) {
-        probes.put(replica, ask(replica, Kind.PROBE, PROBE_MILLIS));
-      }
+    for (Node replica : successors(id, among)) {
+      probes.put(replica, ask(replica, Kind.PROBE, PROBE_MILLIS));
     }
     CompletableFuture.allOf(probes.values().toArray(CompletableFuture<?>[]::new))
         .completeOnTimeout(null, HEALTHY_MILLIS, TimeUnit.MILLISECONDS)
