@@ -30,6 +30,7 @@ import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
@@ -234,18 +235,22 @@ public class ReplayedLogTest {
     }
   }
 
-  /** The log deletes the expired field first, and with it the key and the key's TTL. */
+  /**
+   * The log deletes the expired field first, and with it the key and the key's TTL. As in Redis,
+   * only HSETEX keeps that TTL.
+   */
   @ParameterizedTest
-  @ValueSource(
-      strings = {
-        "HINCRBY h f 1",
-        "HINCRBYFLOAT h f 1",
-        "HSETNX h f 1",
-        "HSETEX h FNX FIELDS 1 f 1",
-        "HSETEX h KEEPTTL FIELDS 1 f 1",
-        "HSETEX h KEEPTTL FIELDS 2 g 1 f 1"
-      })
-  void writeThatRemovesTheLastExpiredField_makesANewHash(String write) throws Exception {
+  @CsvSource({
+    "HINCRBY h f 1, -1",
+    "HINCRBYFLOAT h f 1, -1",
+    "HSETNX h f 1, -1",
+    "HSETEX h FNX FIELDS 1 f 1, 1000",
+    "HSETEX h XX FNX EX 5000 FIELDS 1 f 1, 1000",
+    "HSETEX h KEEPTTL FIELDS 1 f 1, 1000",
+    "HSETEX h KEEPTTL FIELDS 2 g 1 f 1, 1000"
+  })
+  void writeThatRemovesTheLastExpiredField_isReplayedWithTheSameTtl(String write, String ttl)
+      throws Exception {
     prepare(write);
     TreeMap<String, String> before;
     try (Hydrion server = start(clock)) {
@@ -256,7 +261,7 @@ public class ReplayedLogTest {
       clock.advanceMillis(10);
       run(client, write.split(" "));
       assertThat(run(client, "HGET", "h", "f")).isEqualTo("1");
-      assertThat(run(client, "TTL", "h")).isEqualTo("-1");
+      assertThat(run(client, "TTL", "h")).isEqualTo(ttl);
       before = keys(server.port());
     }
     try (Hydrion server = start(clock)) {

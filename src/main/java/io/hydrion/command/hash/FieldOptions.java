@@ -192,9 +192,11 @@ final class FieldOptions {
     /**
      * Propagates HSETEX with an absolute PXAT time, and without NX and XX, which Redis does not
      * support here.
+     *
+     * @param isFollowed whether the caller propagates another command after this one
      */
-    void logTo(Request request) {
-      if (timeAt == 0 && keyConditions == 0) {
+    void logTo(Request request, boolean isFollowed) {
+      if (timeAt == 0 && keyConditions == 0 && !isFollowed) {
         return; // the command is propagated unchanged
       }
       Effects effect =

@@ -167,19 +167,17 @@ public final class HashCommands {
   }
 
   /**
-   * Opens a hash for a write that depends on the old state of its fields, which are every second
-   * argument from {@code first} on. Those that have expired are removed first. If that leaves no
-   * field, the key is deleted, so the write makes a new hash without the old one's TTL. The same
-   * happens where the log is replayed, because the removals precede the write there.
+   * Opens a hash for a write that depends on the old value of the field in argument 2. If that
+   * field has expired, it is removed first. If it was the last one, the key is deleted, so the
+   * write makes a new hash without the old one's TTL. The same happens where the log is replayed,
+   * because the removal precedes the write there.
    */
-  static HashValue withoutExpired(Request request, Entry entry, int first) {
+  private static HashValue withoutExpired(Request request, Entry entry) {
     HashValue hash = request.values().hash(entry);
     if (!entry.exists() || !entry.hasFieldExpiry()) {
       return hash;
     }
-    for (int i = first; i < request.argc(); i += 2) {
-      findLive(request, hash, i);
-    }
+    findLive(request, hash, 2);
     request.db().signals().expiredFields(entry, hash);
     return request.values().hash(entry);
   }
@@ -243,7 +241,7 @@ public final class HashCommands {
       throw new CommandError(Errors.NOT_INTEGER);
     }
     Entry entry = request.writeKey(1);
-    HashValue hash = withoutExpired(request, entry, 2);
+    HashValue hash = withoutExpired(request, entry);
     long value = 0;
     long expireAt = Partition.NEVER;
     if (findLive(request, hash, 2)) {
@@ -273,7 +271,7 @@ public final class HashCommands {
       throw new CommandError("ERR value is NaN or Infinity");
     }
     Entry entry = request.writeKey(1);
-    HashValue hash = withoutExpired(request, entry, 2);
+    HashValue hash = withoutExpired(request, entry);
     LongDouble value = LongDouble.ZERO;
     long expireAt = Partition.NEVER;
     if (findLive(request, hash, 2)) {
@@ -404,7 +402,7 @@ public final class HashCommands {
 
   private static void setIfMissing(Request request, RespWriter out) {
     Entry entry = request.writeKey(1);
-    HashValue hash = withoutExpired(request, entry, 2);
+    HashValue hash = withoutExpired(request, entry);
     if (findLive(request, hash, 2)) {
       out.integer(0);
       return;

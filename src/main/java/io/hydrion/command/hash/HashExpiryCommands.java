@@ -410,14 +410,18 @@ public final class HashExpiryCommands {
       out.integer(0);
       return;
     }
-    HashValue hash =
-        options.keeps || options.onlyNew || options.onlyOld
-            ? HashCommands.withoutExpired(request, entry, options.first)
-            : request.values().hash(entry);
+    HashValue hash = request.values().hash(entry);
+    for (int i = options.first; options.keeps && i < request.argc(); i += 2) {
+      HashCommands.findLive(request, hash, i); // removes the field if it has expired
+    }
     if (!options.allow(request, hash)) {
+      request.db().signals().expiredFields(entry, hash);
       out.integer(0);
       return;
     }
+    // In the log, the removal of expired fields precedes this command. If no field is left, that
+    // deletes the key and its TTL there, whereas here the key stays.
+    boolean logsTtl = found && entry.hasExpiry() && hash.isEmpty();
     boolean deletes = request.isPast(options.at);
     String also = deletes ? "hdel" : options.at != Partition.NEVER ? "hexpire" : null;
     int written = 0;
@@ -437,7 +441,11 @@ public final class HashExpiryCommands {
       request.db().signals().changedFields(entry, hash, written, "hset", also);
     }
     if (!deletes) {
-      options.logTo(request);
+      options.logTo(request, logsTtl);
+      if (logsTtl) {
+        Effects ttl = request.propagation().effect(3).word("PEXPIREAT");
+        ttl.argument(request, 1).number(entry.expireAt());
+      }
     }
     out.integer(1);
   }

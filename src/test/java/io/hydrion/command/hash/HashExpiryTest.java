@@ -375,6 +375,9 @@ class HashExpiryTest extends CommandTest {
       run("HSETEX", "h", "EX", "1", "FIELDS", "1", "a", "1");
       expect(listener, "hset", "hexpire");
       clock.advanceMillis(1_000);
+      run("HSETEX", "h", "FNX", "EX", "1", "FIELDS", "1", "a", "1");
+      expect(listener, "hexpired", "hset", "hexpire");
+      clock.advanceMillis(1_000);
       check("OK", "DEBUG", "SET-ACTIVE-EXPIRE", "1");
       expect(listener, "hexpired", "del");
     }
