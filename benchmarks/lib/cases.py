@@ -17,17 +17,18 @@ class Case:
     :param once: called with the server, before the first measurement after its start
     :param each: called with the server and the number of operations, before each measurement
     :param ops_max: operations of one measurement, at most
+    :param clients: how many connections send the operations; a measurement has at least one pipeline on each
     """
 
-    def __init__(self, name, args, pipeline, keys=MILLION, once=None, each=None, ops_max=None):
-        self.name, self.args, self.pipeline = name, args, pipeline
+    def __init__(self, name, args, pipeline, keys=MILLION, once=None, each=None, ops_max=None, clients=50):
+        self.name, self.args, self.pipeline, self.clients = name, args, pipeline, clients
         self.keys, self.once, self.each, self.ops_max = keys, once, each, ops_max
         # A first burst that is short for commands on 100,000 elements, too.
         self.first_ops = 100 if name.endswith(("-100k", "-1m")) else 20_000 * pipeline ** 0.7
 
     def operations(self, wanted):
         """About so many, as redis-benchmark can spread them over its connections."""
-        step = 50 * self.pipeline
+        step = self.clients * self.pipeline
         return max(step, int(min(wanted, self.ops_max or wanted)) // step * step)
 
 
@@ -141,8 +142,8 @@ TYPES = [
     Case("zrangebyscore-1m-p64", ["zrangebyscore", "z1m", ANY, "+inf", "LIMIT", "0", "10"], 64,
          once=filled("z1m", ["ZADD", "z1m"], lambda i: [i, "element:" + i], MILLION)),
     Case("zpopmin-p64", ["zpopmin", "z"], 64, each=filled("z", ["ZADD", "z"], lambda i: [i, "element:" + i], MILLION), ops_max=MILLION),
-    Case("sinter-100k", ["sinter", "sa", "sb"], 1, once=halves("s", "SADD", lambda i: ["element:" + i])),
-    Case("zunionstore-100k", ["zunionstore", "zu", "2", "za", "zb"], 1, once=halves("z", "ZADD", lambda i: [i, "element:" + i])),
+    Case("sinter-100k", ["sinter", "sa", "sb"], 1, clients=2, once=halves("s", "SADD", lambda i: ["element:" + i])),
+    Case("zunionstore-100k", ["zunionstore", "zu", "2", "za", "zb"], 1, clients=2, once=halves("z", "ZADD", lambda i: [i, "element:" + i])),
     Case("xadd-p64", ["xadd", "x", "*", "field", VALUE], 64, each=deleted("x")),
     Case("xreadgroup-p64", ["xreadgroup", "GROUP", "g", "c", "COUNT", "1", "STREAMS", "xs", ">"], 64, each=entries, ops_max=MILLION),
     Case("xack-p64", ["xack", "xs", "g", ANY + "-1"], 64, each=delivered, ops_max=MILLION),

@@ -25,7 +25,7 @@ def run_round(servers, case, ops, core):
             case.each(server, ops)
     before_ns = {server: server.cpu_ns() for server in servers}
     began = time.monotonic()
-    loads = [Load(server, case.args, ops, case.keys, case.pipeline, core=core) for server in servers]
+    loads = [Load(server, case.args, ops, case.keys, case.pipeline, case.clients, core=core) for server in servers]
     for load in loads:
         load.finish()
     rate = ops / (time.monotonic() - began)

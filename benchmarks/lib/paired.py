@@ -11,7 +11,7 @@ class Sample:
         if case.each:
             case.each(server, ops)
         cpu_ns, start_s = server.cpu_ns(), time.monotonic()
-        x = Load(server, case.args, ops, case.keys, case.pipeline, core=core).finish()
+        x = Load(server, case.args, ops, case.keys, case.pipeline, case.clients, core=core).finish()
         self.us = (server.cpu_ns() - cpu_ns) / ops / 1000
         self.seconds = time.monotonic() - start_s
         self.rate, self.p99 = x.rate, x.p99_ms

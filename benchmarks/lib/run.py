@@ -53,6 +53,7 @@ def main():
     if a_name == b_name:
         a_name, b_name = a_name + " (A)", b_name + " (B)"
     head = ["case", "CPU ratio"] + [f"{n}: {h}" for h in ("µs/op", "op/s", "p99 ms") for n in (a_name, b_name)]
+    connections = "50 connections" + "".join(f", {case.clients} in `{case.name}`" for case in cases if case.clients != 50)
     data = "Values have 64 bytes. Keys are drawn at random from 1,000,000 that all exist (5,000,000 in cases with `-5m`)."
     if a.suite == "sizes":
         data = ("A server holds 100 MiB of values of the size in the case's name; `evict` writes new keys to a full cache of 256 MiB."
@@ -70,7 +71,7 @@ def main():
         f"The CPU ratio is the CPU time per command (µs/op) of {b_name} divided by that of {a_name} in the same round, so less"
         " than 1 means less CPU. Figures are medians, with the lowest and highest ratio in brackets. `-p16` in the name of a case"
         " means that clients send pipelines of 16 commands, and `-p1` that they send one command at a time.",
-        f"Both servers run on core {cores()[0]}, and redis-benchmark on core {cores()[1]} with 50 connections. {data}"
+        f"Both servers run on core {cores()[0]}, and redis-benchmark on core {cores()[1]} with {connections}. {data}"
         f" Persistence is off unless a case turns it on. The servers took turns for {rounds} rounds of {seconds:g} s, and each was"
         f" started {'once' if launches == 1 else f'{launches} times'}.",
         table(head, rows),
