@@ -221,6 +221,18 @@ class ClusterDeploymentTest {
     }
   }
 
+  /** A primary is in this state right after a failover, too. */
+  @Nightly
+  @Test
+  void primary_leavesWhileItsReplicasReconnect() throws IOException {
+    try (TestDeployment group = group("group")) {
+      group.grow(3);
+      int primary = group.withRole("master").getFirst();
+      assertThat(group.run(primary, "CLIENT KILL TYPE replica")).isEqualTo("2");
+      assertThat(group.run(primary, "CLUSTER LEAVE")).isEqualTo("OK");
+    }
+  }
+
   @Nightly
   @Test
   void group_growsAndShrinks_andSurvivesTheLossOfAllNodesOrOfAVolume() throws IOException {
