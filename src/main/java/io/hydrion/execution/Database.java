@@ -210,9 +210,12 @@ public final class Database implements AggregateValue.Owner {
     }
   }
 
-  /** Looks up a key without side effects, except that an expired key is removed. */
+  /**
+   * Looks up a key without side effects, except that an expired key is removed. Where keys do not
+   * expire by themselves, as on a replica, only a write command removes it.
+   */
   public boolean peek(Entry entry) {
-    boolean found = lookUp(entry, flags.expiresKeys());
+    boolean found = lookUp(entry, flags.expiresKeys() || request.hasFlag(CommandFlags.WRITE));
     if (found) {
       decompress(entry);
     }

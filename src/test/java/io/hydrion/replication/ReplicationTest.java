@@ -384,6 +384,41 @@ public class ReplicationTest {
   }
 
   @Test
+  void expiredKeyOfAWritableReplica_isRemovedByEachDeletion() throws Exception {
+    expiredKeyOfAWritableReplica_isRemovedByEachDeletion(OWN);
+  }
+
+  @Integration
+  @ParameterizedTest
+  @ValueSource(strings = {"REDIS_SERVER"})
+  void expiredKeyOfAWritableReplica_isRemovedByEachDeletion(String make) throws Exception {
+    int primaryPort = start(OWN);
+    int replicaPort = start(make, "replica-read-only", "no");
+    try (RawSocket primary = new RawSocket(primaryPort);
+        RawSocket replica = new RawSocket(replicaPort)) {
+      follow(replica, primaryPort);
+      awaitLink(replica);
+      primary.call("DEBUG", "SET-ACTIVE-EXPIRE", "0");
+      for (String deletion :
+          List.of(
+              "DEL key",
+              "UNLINK key",
+              "SUNIONSTORE key none",
+              "ZUNIONSTORE key 1 none",
+              "SORT none STORE key",
+              "BITOP OR key none",
+              "GEOSEARCHSTORE key none FROMLONLAT 0 0 BYRADIUS 1 m")) {
+        primary.call("SET", "key", "1", "PX", "1");
+        soon().until(() -> replica.call("DBSIZE").equals(":1\r\n"));
+        soon().until(() -> replica.call("EXISTS", "key").equals(":0\r\n"));
+        assertThat(replica.call("DBSIZE")).as("after a read").isEqualTo(":1\r\n");
+        replica.call(deletion.split(" "));
+        assertThat(replica.call("DBSIZE")).as(deletion).isEqualTo(":0\r\n");
+      }
+    }
+  }
+
+  @Test
   void transaction_isSeenAsAWhole() throws Exception {
     int primaryPort = start(OWN);
     int replicaPort = start(OWN);
