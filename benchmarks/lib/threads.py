@@ -119,7 +119,7 @@ def check(java, cases, counts, a):
                 for rounds, more in zip((near, far), compare_rounds(java, baseline, threads, CASES[case], a)):
                     rounds += more
                 holds = median(near or [1]) >= EFFICIENCY_MIN and median(far or [1]) >= THROUGHPUT_MIN
-                if holds:
+                if holds and (near or far):
                     break
             rows.append([case, threads, *(f"{spread(rounds)}, {len(rounds)} rounds" if rounds else "not measured" for rounds in (near, far))])
             misses += [case] * (not holds)
