@@ -838,6 +838,8 @@
             <artifactId>maven-compiler-plugin</artifactId>
             <configuration>
               <compilerArgs combine.children="append">
+                <!-- With Error Prone, the compiler runs long enough for optimizing it to pay. -->
+                <arg>-J-XX:TieredStopAtLevel=4</arg>
                 <arg>-XDcompilePolicy=simple</arg>
                 <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
                 <arg>--should-stop=ifError=FLOW</arg>
