@@ -327,6 +327,7 @@ class SurvivalTest extends HostilePeersFixture {
   }
 
   @Test
+  @Nightly
   void smallResponsesThatAreNotRead() throws IOException {
     startMostlyFull();
     attack(httpPort, 75, send(("GET /openapi.json" + HEAD + "\r\n").repeat(3000)));
@@ -352,6 +353,7 @@ class SurvivalTest extends HostilePeersFixture {
    */
   @ParameterizedTest
   @CsvSource({"1, 12000000, 500000", "8, 8000000, 0", "40, 2000000, 100000"})
+  @Nightly
   void writersThatHoldMemory_doNotHoldUpASmallerWrite(int writers, int length, int sent)
       throws IOException {
     start(128, "--maxmemory", "20mb", "--maxmemory-policy", "allkeys-lru");
@@ -409,6 +411,7 @@ class SurvivalTest extends HostilePeersFixture {
   }
 
   @Test
+  @Nightly
   void bodiesInPiecesOfOneByte() throws IOException {
     startMostlyFull();
     attack(httpPort, 3, framesOfOneByte());

@@ -18,6 +18,7 @@ import io.hydrion.security.limits.Logins;
 import io.hydrion.testing.FullDisk;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.LogLines;
+import io.hydrion.testing.Nightly;
 import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -150,6 +151,7 @@ class ClusterMembershipTest extends RealNodes {
   }
 
   @Test
+  @Nightly
   void nodeWithAFullDisk_startsAtAnotherAddress_andAcceptsWritesOnceItHasSpace()
       throws IOException {
     FullDisk disk = new FullDisk();
@@ -236,6 +238,7 @@ class ClusterMembershipTest extends RealNodes {
     "8192 16383, SET a 1; STORE.CREATE mine, STORE.CREATE theirs, has another store",
     "8192 16383, SET a 1; FT.CREATE mine SCHEMA f TEXT, FT.CREATE theirs SCHEMA f TEXT, lacks"
   })
+  @Nightly
   void nodeWithData_staysOutOfAClusterThatWouldHideIt(
       String slots, String own, String theirs, String reason) throws IOException {
     String[] partial = {"cluster-require-full-coverage", "no", "cluster-rebalance", "no"};
@@ -262,6 +265,7 @@ class ClusterMembershipTest extends RealNodes {
   }
 
   @Test
+  @Nightly
   void emptyFounder_staysWithItsCluster_whileAnotherNodeHasDataInContestedSlots()
       throws IOException {
     String[] manual = {"cluster-rebalance", "no"};

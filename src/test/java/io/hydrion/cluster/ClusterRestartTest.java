@@ -177,6 +177,7 @@ class ClusterRestartTest {
   }
 
   @Test
+  @Nightly
   void primaryThatComesBackEmpty_doesNotWipeTheOnlySavedCopy() throws Exception {
     form("");
     assertThat(primary.call("SET a 1")).isEqualTo("OK");

@@ -10,6 +10,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.testing.Integration;
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.TestPorts;
 import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
@@ -124,6 +125,7 @@ class ClusterStoresRestartTest extends RealNodes {
   }
 
   @Test
+  @Nightly
   void withAStoreThatIsNotPersisted_oneNodeOrAllRestartWithTheirLogs() throws IOException {
     appendonly = "yes";
     formShard();

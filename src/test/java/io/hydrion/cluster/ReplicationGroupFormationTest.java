@@ -9,6 +9,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.testing.FullDisk;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.TestPorts;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
@@ -71,6 +72,7 @@ class ReplicationGroupFormationTest extends RealNodes {
   }
 
   @Test
+  @Nightly
   void group_outlastsAFullDisk_andAPowerCutOfAllNodes_withoutAnOperator() throws IOException {
     FullDisk disk = new FullDisk();
     Hydrion first = node("a", disk, "replica-priority", "1");

@@ -10,6 +10,7 @@ import io.hydrion.config.Config;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.LogLines;
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.TestPorts;
 import java.io.IOException;
 import java.io.InputStream;
@@ -99,6 +100,7 @@ class SharedStateRestartTest extends RealNodes {
 
   @ParameterizedTest
   @ValueSource(ints = {0, 1})
+  @Nightly
   void acknowledgedChange_isInEachNodesDirectory_andNotInItsConfiguration(int clusterShards)
       throws IOException {
     shards = clusterShards;

@@ -10,6 +10,7 @@ import io.hydrion.TestServers;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.ManualClock;
+import io.hydrion.testing.NightlyRandom;
 import io.hydrion.testing.RandomCommands;
 import io.hydrion.testing.RawReply;
 import io.hydrion.testing.RawSocket;
@@ -384,6 +385,7 @@ public class ReplayedLogTest {
    * not logged.
    */
   @Test
+  @NightlyRandom
   void whatChangesKeys_isLogged() {
     prepare("logged");
     hasNewer = true;

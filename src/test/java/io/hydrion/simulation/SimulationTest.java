@@ -50,6 +50,7 @@ class SimulationTest {
   }
 
   @Test
+  @NightlyRandom
   void replicationGroups_breakNoInvariant() throws Exception {
     int runs = runCount / 2;
     assertThat(simulate(Scenario.LIFE_CYCLE, -TestSeed.get() - runs, runs).getLast())

@@ -15,6 +15,7 @@ import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
+import io.hydrion.testing.Nightly;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.time.Clock;
@@ -245,6 +246,7 @@ class ClusterAgentTest {
   }
 
   @Test
+  @Nightly
   void returnedNodes_thatGossipOnlyWithEachOther_findTheRecoveredCluster() throws Exception {
     ClusterAgent survivor = start("survivor", "127.0.0.1:1@1", 1500);
     List<String> names = List.of("one", "two");

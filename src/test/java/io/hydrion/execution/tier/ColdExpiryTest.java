@@ -20,6 +20,7 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.testing.Integration;
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.StoreServers;
 import io.hydrion.util.Bytes;
 import java.util.List;
@@ -105,7 +106,7 @@ class ColdExpiryTest extends StoreServers {
 
   @ParameterizedTest
   @CsvSource({"hybrid, false", "hybrid, true", "disk, false", "disk, true"})
-  @Integration
+  @Nightly
   void moreHashesThanFitInMemory_expire_alsoWhileTheServerIsDown(String engine, boolean restarts) {
     Hydrion first = startWith(engine);
     fill(first);

@@ -553,7 +553,7 @@ class TieringTest extends StoreServers {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  @Integration
+  @Nightly
   void tierThatIsDeletedOrDamaged_goesOnInNewFiles(boolean isDeleted) throws IOException {
     String[] directives = {"appendonly yes", "tier-memory 4mb"};
     Hydrion server = startWith("", directives);
@@ -830,7 +830,7 @@ class TieringTest extends StoreServers {
         "SET key-%s %s",
         "RPUSH key-%s %s"
       })
-  @Integration
+  @Nightly
   void engineMemory_losesNoKey_atTheLowestLimitThatIsAccepted(String write) {
     Hydrion server = startWith("");
     HydrionClient client = in(server, "s");
@@ -940,7 +940,7 @@ class TieringTest extends StoreServers {
 
   /** A refused write finds nothing to move to disk, just before a reader loads a value. */
   @Test
-  @Integration
+  @Nightly
   void fullServer_evictsNothingFromAStoreWithADisk() {
     Hydrion server = startWith("");
     HydrionClient client = fill(server, "");
