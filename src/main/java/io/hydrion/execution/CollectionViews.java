@@ -1,6 +1,7 @@
 package io.hydrion.execution;
 
 import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.array.ArrayValue;
@@ -92,8 +93,16 @@ public final class CollectionViews {
     }
     hash.open(db.partition(entry), entry);
     long now = request.ignoresExpiry() ? Long.MIN_VALUE : worker.expiryMillis();
-    hash.setNow(now, worker.context().flags().expiresKeys(), onExpiredField);
+    hash.setNow(now, worker.context().flags().expiresKeys() || isHashWrite(), onExpiredField);
     return hash;
+  }
+
+  /**
+   * Whether the command changes a hash's fields. It must remove the expired ones that it meets,
+   * also where nothing expires by itself, because they would exist when the command is replayed.
+   */
+  private boolean isHashWrite() {
+    return request.hasFlag(CommandFlags.WRITE) && request.command().group().equals("hash");
   }
 
   private void fieldExpires(ByteBuffer a, int off, int len) {

@@ -210,12 +210,21 @@ public final class Database implements AggregateValue.Owner {
     }
   }
 
-  /**
-   * Looks up a key without side effects, except that an expired key is removed. Where keys do not
-   * expire by themselves, as on a replica, only a write command removes it.
-   */
+  /** Looks up a key without side effects, except that an expired key is removed. */
   public boolean peek(Entry entry) {
-    boolean found = lookUp(entry, flags.expiresKeys() || request.hasFlag(CommandFlags.WRITE));
+    return peek(entry, flags.expiresKeys());
+  }
+
+  /**
+   * Looks up a key to delete it. Like {@link #write}, this removes an expired key also where keys
+   * do not expire by themselves, as on a replica.
+   */
+  public boolean peekToDelete(Entry entry) {
+    return peek(entry, true);
+  }
+
+  private boolean peek(Entry entry, boolean removesExpired) {
+    boolean found = lookUp(entry, removesExpired);
     if (found) {
       decompress(entry);
     }

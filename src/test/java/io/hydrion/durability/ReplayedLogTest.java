@@ -236,6 +236,49 @@ public class ReplayedLogTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "HINCRBY h f 1",
+        "HINCRBYFLOAT h f 1",
+        "HSETNX h f 1",
+        "HSETEX h FNX FIELDS 1 f 1",
+        "HSETEX h KEEPTTL FIELDS 1 f 1"
+      })
+  void writeToAnExpiredField_inImportMode_isReplayed(String write) {
+    prepare(write);
+    try (Hydrion server = start(clock)) {
+      HydrionClient client = server.client();
+      run(client, "CONFIG", "SET", "import-mode", "yes");
+      run(client, "HSET", "h", "f", "5", "g", "1");
+      run(client, "HPEXPIRE", "h", "5", "FIELDS", "1", "f");
+      clock.advanceMillis(10);
+      run(client, write.split(" "));
+      assertThat(run(client, "HGET", "h", "f")).isEqualTo("1");
+    }
+    try (Hydrion server = start(clock)) {
+      assertThat(run(server.client(), "HGET", "h", "f")).isEqualTo("1");
+    }
+  }
+
+  @Test
+  void hsetexOnTheLastExpiredField_isReplayedWithTheBlessing() {
+    prepare("blessing");
+    try (Hydrion server = start(clock)) {
+      HydrionClient client = server.client();
+      run(client, "DEBUG", "SET-ACTIVE-EXPIRE", "0");
+      run(client, "HSETEX", "h", "PX", "5", "FIELDS", "1", "f", "x");
+      run(client, "BLESS", "SET", "h", "NO-EVICT");
+      clock.advanceMillis(10);
+      run(client, "HSETEX", "h", "FNX", "FIELDS", "1", "f", "1");
+      assertThat(run(client, "BLESS", "GET", "h")).contains("NO-EVICT");
+    }
+    try (Hydrion server = start(clock)) {
+      assertThat(run(server.client(), "BLESS", "GET", "h")).contains("NO-EVICT");
+      assertThat(run(server.client(), "HGET", "h", "f")).isEqualTo("1");
+    }
+  }
+
   /**
    * The log deletes the expired field first, and with it the key and the key's TTL. As in Redis,
    * only HSETEX keeps that TTL.

@@ -411,6 +411,7 @@ public class ReplicationTest {
         primary.call("SET", "key", "1", "PX", "1");
         soon().until(() -> replica.call("DBSIZE").equals(":1\r\n"));
         soon().until(() -> replica.call("EXISTS", "key").equals(":0\r\n"));
+        replica.call("BITOP", "OR", "copy", "key");
         assertThat(replica.call("DBSIZE")).as("after a read").isEqualTo(":1\r\n");
         replica.call(deletion.split(" "));
         assertThat(replica.call("DBSIZE")).as(deletion).isEqualTo(":0\r\n");

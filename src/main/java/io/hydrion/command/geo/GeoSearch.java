@@ -428,7 +428,7 @@ final class GeoSearch {
 
   private void storeNothing() {
     Entry target = request.key(storeAt);
-    if (request.db().peek(target)) {
+    if (request.db().peekToDelete(target)) {
       request.db().delete(target, "del");
     }
     out.integer(0);

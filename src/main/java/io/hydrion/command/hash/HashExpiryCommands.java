@@ -420,8 +420,8 @@ public final class HashExpiryCommands {
       return;
     }
     // In the log, the removal of expired fields precedes this command. If no field is left, that
-    // deletes the key and its TTL there, whereas here the key stays.
-    boolean logsTtl = found && entry.hasExpiry() && hash.isEmpty();
+    // deletes the key with its TTL and its blessing there, whereas here the key stays.
+    boolean isRecreated = found && hash.isEmpty();
     boolean deletes = request.isPast(options.at);
     String also = deletes ? "hdel" : options.at != Partition.NEVER ? "hexpire" : null;
     int written = 0;
@@ -441,8 +441,11 @@ public final class HashExpiryCommands {
       request.db().signals().changedFields(entry, hash, written, "hset", also);
     }
     if (!deletes) {
-      options.logTo(request, logsTtl);
-      if (logsTtl) {
+      options.logTo(request, isRecreated);
+      if (isRecreated && entry.isBlessed()) {
+        request.propagation().blessingEffect(1, true);
+      }
+      if (isRecreated && entry.hasExpiry()) {
         Effects ttl = request.propagation().effect(3).word("PEXPIREAT");
         ttl.argument(request, 1).number(entry.expireAt());
       }

@@ -267,7 +267,7 @@ public final class GenericCommands {
     long deleted = 0;
     for (int i = 1; i < request.argc(); i++) {
       Entry entry = request.key(i);
-      if (request.db().peek(entry)) {
+      if (request.db().peekToDelete(entry)) {
         request.db().signals().countLazyFree(entry, lazily);
         request.db().delete(entry, "del");
         deleted++;

@@ -468,7 +468,7 @@ public final class SortCommand {
   private void store() {
     Entry target = request.key(storeAt);
     if (order.length == 0) {
-      if (request.db().peek(target)) {
+      if (request.db().peekToDelete(target)) {
         request.db().delete(target, "del");
       }
       out.integer(0);

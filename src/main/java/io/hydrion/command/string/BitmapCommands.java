@@ -414,7 +414,7 @@ public final class BitmapCommands {
       request.db().write(target);
       request.db().strings().create(target, longest, Encoding.EDITED, Partition.NEVER);
       Buffers.copy(result, 0, target.bytes(), target.valueOffset(), longest);
-    } else if (request.db().peek(target)) {
+    } else if (request.db().peekToDelete(target)) {
       request.db().delete(target, "del");
     }
     out.integer(longest);

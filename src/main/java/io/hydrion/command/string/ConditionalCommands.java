@@ -64,7 +64,7 @@ public final class ConditionalCommands {
     }
     Entry entry = request.key(1);
     boolean hasCondition = request.argc() == 4;
-    if (hasCondition ? !request.db().read(entry) : !request.db().peek(entry)) {
+    if (hasCondition ? !request.db().read(entry) : !request.db().peekToDelete(entry)) {
       out.integer(0);
       return;
     }
