@@ -11,6 +11,7 @@ trap 'rm -rf "$work"' EXIT
 logs=$root/target/ci
 java_home=$(./hydrion java-home)
 # Each lane is a niceness and the steps that run one after another with it, beside the other steps.
+# A step that is in several lanes runs in the one that reaches it first.
 lanes=()
 
 # The script's first comment is its help, and names its steps in their order.
@@ -144,7 +145,9 @@ run_step() {
 run_lane() {
   local each
   renice -n "$1" -p "$BASHPID" >/dev/null || true # only root may lower the niceness of a run
-  for each in "${@:2}"; do run_step "$each"; done
+  for each in "${@:2}"; do
+    if mkdir "$work/$each.taken" 2>/dev/null; then run_step "$each"; fi
+  done
 }
 
 # Starts the lane that begins with the step $1, if there is one.
