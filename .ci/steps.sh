@@ -7,7 +7,17 @@ script=$(readlink -f "$0")
 root=$(cd "$(dirname "$script")/.." && pwd -P)
 cd "$root"
 work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
+
+# Ends the descendants of the process $1, parents first, so that a run that is stopped leaves no lane or server behind.
+end_descendants() {
+  local process
+  for process in $(ps -e -o pid=,ppid= | awk -v top="$1" '
+      function list(parent, each) { for (each in parents) if (parents[each] == parent) { print each; list(each) } }
+      { parents[$1] = $2 } END { list(top) }'); do
+    kill "$process" 2>/dev/null || true
+  done
+}
+trap 'end_descendants $$; rm -rf "$work"' EXIT
 logs=$root/target/ci
 java_home=$(./hydrion java-home)
 # Each lane is a niceness and the steps that run one after another with it, beside the other steps.
