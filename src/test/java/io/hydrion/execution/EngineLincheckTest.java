@@ -1,5 +1,7 @@
 package io.hydrion.execution;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Engine;
@@ -9,6 +11,7 @@ import io.hydrion.execution.change.KeyChange;
 import io.hydrion.execution.change.KeyListeners;
 import io.hydrion.execution.change.Watches;
 import io.hydrion.execution.dispatch.DirectAccess;
+import io.hydrion.execution.pubsub.MessageSender;
 import io.hydrion.execution.pubsub.PubSub;
 import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.Session;
@@ -39,6 +42,7 @@ import org.jetbrains.lincheck.datastructures.Operation;
 import org.jetbrains.lincheck.datastructures.Options;
 import org.jetbrains.lincheck.datastructures.Param;
 import org.jetbrains.lincheck.datastructures.StressOptions;
+import org.jetbrains.lincheck.datastructures.Validate;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Tag;
@@ -205,12 +209,12 @@ class EngineLincheckTest {
   /**
    * The concurrent Pub/Sub operations, which return subscription and receiver counts. A
    * disconnecting client leaves its channels one by one, so all other operations use a single
-   * channel.
+   * channel. PUBSUB NUMSUB takes no lock, so its count is checked only between operations.
    */
   @Param(name = "channel", gen = IntGen.class, conf = "0:1")
   public static class PubSubModel {
     private final PubSub pubSub = new PubSub();
-    private final Worker publisher = ENGINE.backend().newWorker();
+    private final MessageSender publisher = (to, bytes, wanted) -> bytes.release();
     private final Session[] sessions = {new Client().session, new Client().session};
 
     private long count(int session, boolean on, int channel) {
@@ -245,14 +249,14 @@ class EngineLincheckTest {
       return count(1, true, 1);
     }
 
-    @Operation(nonParallelGroup = "publisher")
+    @Operation
     public int publish() {
       return pubSub.publish(publisher, PubSub.Kind.CHANNEL, Bytes.of("c1"), ByteBuffer.allocate(0));
     }
 
-    @Operation
-    public int subscribers() {
-      return pubSub.subscribers(PubSub.Kind.CHANNEL, Bytes.of("c1"));
+    @Validate
+    public void subscribersAreCounted() {
+      assertThat(pubSub.subscribers(PubSub.Kind.CHANNEL, Bytes.of("c1"))).isEqualTo(publish());
     }
   }
 
@@ -280,10 +284,6 @@ class EngineLincheckTest {
     }
 
     public int publish() {
-      return subscribers();
-    }
-
-    public int subscribers() {
       return (int) sets.stream().filter(set -> set.contains(1)).count();
     }
   }

@@ -47,6 +47,10 @@ public final class PubSub {
    * locks, so that all subscribers get them in the same order. A client's subscriptions are changed
    * under its monitor, since another thread may kill it.
    *
+   * A subscription begins under the locks of the channels that it can match. Otherwise a publisher
+   * could visit a client twice, or miss both a client that joins and the one that it replaces.
+   * Ending a subscription takes none of these locks, because a publisher may close a subscriber.
+   *
    * A message to a client of another thread is queued there. If it were sent after the client had
    * unsubscribed, it would follow the confirmation, and the client would take it for the reply to
    * its next command. So a queued message carries its subscription and is dropped if that has
@@ -88,8 +92,20 @@ public final class PubSub {
 
   /** Subscribes a client, and confirms it. */
   public void subscribe(Session session, Kind kind, byte[] name, RespWriter out) {
-    add(session, kind, new ByteKey(name));
+    ByteKey key = new ByteKey(name);
+    if (kind == Kind.PATTERN) {
+      underLocks(0, () -> add(session, kind, key));
+    } else {
+      synchronized (lockOf(key)) {
+        add(session, kind, key);
+      }
+    }
     confirm(session, kind, kind.subscribed, name, out);
+  }
+
+  private Object lockOf(ByteKey channel) {
+    int hash = channel.hashCode();
+    return locks[(hash ^ hash >>> 16) & LOCKS - 1];
   }
 
   private void add(Session session, Kind kind, ByteKey key) {
@@ -330,16 +346,14 @@ public final class PubSub {
       ByteBuffer message,
       Predicate<Session> audience) {
     ByteKey key = new ByteKey(channel);
-    boolean matchesPatterns = kind == Kind.CHANNEL && !patterns.isEmpty();
-    if (!matchesPatterns && !map(kind).containsKey(key)) {
+    if (!hasPatterns(kind) && !map(kind).containsKey(key)) {
       return 0;
     }
-    int hash = key.hashCode();
-    synchronized (locks[(hash ^ hash >>> 16) & LOCKS - 1]) {
+    synchronized (lockOf(key)) {
       int receivers =
           deliver(
               messenger, map(kind).get(key), new Encoded(kind, null, channel, message), audience);
-      if (matchesPatterns) {
+      if (hasPatterns(kind)) {
         for (Map.Entry<ByteKey, Map<Session, Subscription>> entry : patterns.entrySet()) {
           byte[] pattern = entry.getKey().bytes();
           if (Glob.matches(pattern, channel)) {
@@ -350,6 +364,10 @@ public final class PubSub {
       }
       return receivers;
     }
+  }
+
+  private boolean hasPatterns(Kind kind) {
+    return kind == Kind.CHANNEL && !patterns.isEmpty();
   }
 
   private static int deliver(
