@@ -8,16 +8,19 @@ root=$(cd "$(dirname "$script")/.." && pwd -P)
 cd "$root"
 work=$(mktemp -d)
 
-# Ends the descendants of the process $1, parents first, so that a run that is stopped leaves no lane or server behind.
-end_descendants() {
-  local process
-  for process in $(ps -e -o pid=,ppid= | awk -v top="$1" '
-      function list(parent, each) { for (each in parents) if (parents[each] == parent) { print each; list(each) } }
-      { parents[$1] = $2 } END { list(top) }'); do
-    kill "$process" 2>/dev/null || true
-  done
+# Prints the processes below this script, parents first. It leaves out those in the list $1, and all below them.
+descendants() {
+  { ps -e -o pid=,ppid= 2>/dev/null || true; } | awk -v top=$$ -v spared=" $1 " '
+    function list(parent, each) {
+      for (each in parents) if (parents[each] == parent && !index(spared, " " each " ")) { printf "%s ", each; list(each) }
+    }
+    { parents[$1] = $2 }
+    END { list(top) }'
 }
-trap 'end_descendants $$; rm -rf "$work"' EXIT
+
+# A run that is stopped leaves no lane or server behind. A process that was there before, such as a reader of the output, stays.
+inherited=$(descendants '')
+trap 'kill $(descendants "$inherited") 2>/dev/null || true; rm -rf "$work"' EXIT
 logs=$root/target/ci
 java_home=$(./hydrion java-home)
 # Each lane is a niceness and the steps that run one after another with it, beside the other steps.

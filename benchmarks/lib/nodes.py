@@ -55,11 +55,21 @@ class Net:
 
     def __init__(self):
         self.tag = f"hy{os.getpid() % 10000}x{next(NETS)}" # the kernel removes old cables in the background
-        self.subnet = f"10.{77 + os.getpid() % 100}.0"
+        self.reservation = socket.socket(socket.AF_UNIX)
+        self.subnet = self._reserve_subnet()
         self.names = {}
         run("ip", "link", "add", self.tag, "type", "bridge")
         run("ip", "addr", "add", f"{self.subnet}.1/24", "dev", self.tag)
         run("ip", "link", "set", self.tag, "up")
+
+    def _reserve_subnet(self):
+        """Finds a subnet that no other run uses. The name of an abstract socket reserves it, and ends with this process."""
+        for attempt in range(100):
+            subnet = f"10.{77 + (os.getpid() + attempt) % 100}.0"
+            with contextlib.suppress(OSError):
+                self.reservation.bind(f"\0hydrion-{subnet}")
+                return subnet
+        fail("other runs use all subnets")
 
     def add(self, number):
         """Makes a namespace, and returns its address."""
@@ -92,6 +102,7 @@ class Net:
         for name in self.names.values():
             run("ip", "netns", "del", name, check=False)
         run("ip", "link", "del", self.tag, check=False)
+        self.reservation.close()
 
 
 class Node:

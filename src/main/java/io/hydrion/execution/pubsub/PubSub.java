@@ -48,7 +48,7 @@ public final class PubSub {
    * under its monitor, since another thread may kill it.
    *
    * A subscription begins under the locks of the channels that it can match. Otherwise a publisher
-   * could visit a client twice, or miss both a client that joins and the one that it replaces.
+   * could visit a client twice, or miss both a client that joins a channel and one that leaves it.
    * Ending a subscription takes none of these locks, because a publisher may close a subscriber.
    *
    * A message to a client of another thread is queued there. If it were sent after the client had
