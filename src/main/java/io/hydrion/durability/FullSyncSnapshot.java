@@ -427,7 +427,7 @@ final class FullSyncSnapshot {
   /** Sleeps briefly, then throws if the client has disconnected or the thread was interrupted. */
   static void awaitMore(Session to) throws IOException {
     LockSupport.parkNanos(WAIT_NANOS);
-    if (to.isClosing() || Thread.currentThread().isInterrupted()) {
+    if (to.hasLeft() || Thread.currentThread().isInterrupted()) {
       throw new IOException("the client has disconnected");
     }
   }

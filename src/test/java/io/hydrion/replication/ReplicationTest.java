@@ -334,6 +334,24 @@ public class ReplicationTest {
   }
 
   @Test
+  void replicaThatLeavesDuringAFullSync_isNoLongerListed() throws Exception {
+    int primaryPort = start(OWN, "repl-diskless-sync-delay", "0");
+    try (RawSocket primary = new RawSocket(primaryPort)) {
+      for (int i = 0; i < 1000; i++) {
+        primary.call("SET", "" + i, "1");
+      }
+      primary.call("CONFIG", "SET", "rdb-key-save-delay", "300000");
+      try (FakeReplica replica = new FakeReplica(primaryPort)) {
+        replica.send("PSYNC", "?", "-1");
+        assertThat(replica.line()).startsWith("+FULLRESYNC");
+        assertThat(info(primary, "connected_slaves")).isEqualTo("1");
+      }
+      soon().until(() -> info(primary, "connected_slaves").equals("0"));
+      soon().until(() -> info(primary, "persistence", "rdb_bgsave_in_progress").equals("0"));
+    }
+  }
+
+  @Test
   void replicaThatWasAwayForLong_getsWhatItLacks() throws Exception {
     int primaryPort = start(OWN, "repl-backlog-size", "16kb");
     int replicaPort = start(OWN);
