@@ -165,10 +165,11 @@ class LargeAllocationsTest extends CommandTest {
     succeed("TABLE.INDEX", "t", "s");
     QUERIES.forEach(query -> succeed("TABLE.SQL", "1", "t", query));
     succeed("TABLE.SQL", "1", "t", "SELECT id FROM t WHERE s = ?", "PARAMS", "1", LARGE);
-    for (String type : List.of("BIGINT", "DOUBLE", "DECIMAL(9, 2)", "DATE", "TIMESTAMP")) {
-      assertThat(run("TABLE.SQL", "1", "t", "SELECT CAST(s AS " + type + ") FROM t"))
-          .asString()
-          .contains("is not a valid");
+    for (String number : List.of("BIGINT", "DOUBLE", "DECIMAL(9, 2)")) {
+      assertThat(castTo(number)).contains("is not a valid");
+    }
+    for (String time : List.of("DATE", "TIMESTAMP")) {
+      assertThat(castTo(time)).contains("the text is too long");
     }
     succeed(
         "TABLE.LOAD", "u", "FORMAT", "ARROW", succeed("TABLE.QUERY", "1", "t", "FORMAT", "ARROW"));
@@ -187,6 +188,10 @@ class LargeAllocationsTest extends CommandTest {
     succeed("TABLE.OPTIMIZE", "t");
     succeed("DEBUG", "DIGEST");
     succeed("DEBUG", "LOADAOF");
+  }
+
+  private String castTo(String type) {
+    return String.valueOf(run("TABLE.SQL", "1", "t", "SELECT CAST(s AS " + type + ") FROM t"));
   }
 
   private String succeed(String... command) {

@@ -19,6 +19,14 @@ public sealed interface Plan {
   /** The maximum number of columns in a relation. */
   int COLUMNS_MAX = 4096;
 
+  /** Throws a {@link TableException} if a relation may not have this many columns. */
+  static void checkWidth(int columns) {
+    if (columns > COLUMNS_MAX) {
+      throw TableException.invalid(
+          "a step of a query can't have more than %d columns", COLUMNS_MAX);
+    }
+  }
+
   List<Field> fields();
 
   /** Returns this plan node's input plans. */
@@ -149,7 +157,8 @@ public sealed interface Plan {
     public Project {
       expressions = List.copyOf(expressions);
       names = List.copyOf(names);
-      if (expressions.size() != names.size() || names.size() > COLUMNS_MAX) {
+      checkWidth(names.size());
+      if (expressions.size() != names.size()) {
         throw TableException.invalid("%d columns have %d names", expressions.size(), names.size());
       }
     }
@@ -192,8 +201,8 @@ public sealed interface Plan {
       leftKeys = List.copyOf(leftKeys);
       rightKeys = List.copyOf(rightKeys);
       Expressions.condition(condition);
-      if (leftKeys.size() != rightKeys.size()
-          || left.fields().size() + right.fields().size() > COLUMNS_MAX) {
+      checkWidth(left.fields().size() + right.fields().size());
+      if (leftKeys.size() != rightKeys.size()) {
         throw TableException.invalid("a join has as many keys on both sides");
       }
       for (int i = 0; i < leftKeys.size(); i++) {
@@ -243,7 +252,8 @@ public sealed interface Plan {
       keys = List.copyOf(keys);
       calls = List.copyOf(calls);
       names = List.copyOf(names);
-      if (keys.size() + calls.size() != names.size() || names.size() > COLUMNS_MAX) {
+      checkWidth(names.size());
+      if (keys.size() + calls.size() != names.size()) {
         throw TableException.invalid(
             "%d columns have %d names", keys.size() + calls.size(), names.size());
       }
@@ -278,7 +288,8 @@ public sealed interface Plan {
       order = List.copyOf(order);
       calls = List.copyOf(calls);
       names = List.copyOf(names);
-      if (calls.size() != names.size() || input.fields().size() + names.size() > COLUMNS_MAX) {
+      checkWidth(input.fields().size() + names.size());
+      if (calls.size() != names.size()) {
         throw TableException.invalid("%d columns have %d names", calls.size(), names.size());
       }
     }

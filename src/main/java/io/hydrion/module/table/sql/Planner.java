@@ -187,6 +187,11 @@ final class Planner {
   /** The maximum nesting depth of operations. Each link of {@code a OR b OR c} adds a level. */
   private static final int DEPTH_MAX = 4000;
 
+  /** The most operator symbols between two commas, without those in inner brackets. */
+  private static final int OPERATORS_MAX = 2 * DEPTH_MAX;
+
+  private static final Pattern SYMBOL = Pattern.compile("[-+*/%<>=!~^&|:\\[]+");
+  private static final int NAME_PARTS_MAX = 8;
   private static final int NODES_MAX = 100_000;
 
   /** The operators that Calcite expands so that all operands but the last may appear twice. */
@@ -295,35 +300,54 @@ final class Planner {
     }
   }
 
-  /**
-   * Tokenizes a statement, including the end-of-input token. Rejects a statement that is nested too
-   * deeply for the parser.
-   */
+  /** Tokenizes a statement, including the end-of-input token. */
   private static List<Token> scan(String text) {
     SqlBabelParserImpl lexer = new SqlBabelParserImpl(new StringReader(text + " "));
     lexer.switchTo(SqlAbstractParserImpl.LexicalState.DQID);
-    int brackets = 0;
-    int cases = 0;
     List<Token> tokens = new ArrayList<>();
     try {
       do {
         tokens.add(lexer.getNextToken());
-        switch (tokens.getLast().kind) {
-          case SqlBabelParserImpl.LPAREN, SqlBabelParserImpl.LBRACKET -> brackets++;
-          case SqlBabelParserImpl.RPAREN, SqlBabelParserImpl.RBRACKET -> brackets--;
-          case SqlBabelParserImpl.CASE -> cases++;
-          case SqlBabelParserImpl.END -> cases = Math.max(0, cases - 1);
-
-          default -> {}
-        }
-        if (brackets + cases > BRACKETS_MAX) {
-          throw tooDeep();
-        }
       } while (tokens.getLast().kind != SqlBabelParserImpl.EOF);
     } catch (TokenMgrError e) {
       throw SqlState.SYNTAX_ERROR.error("%s", String.valueOf(e.getMessage()));
     }
     return tokens;
+  }
+
+  /**
+   * Rejects a statement that would cost too much before our other limits can stop it: Calcite
+   * recurses into brackets, and takes at least quadratic time for the operators of one expression
+   * and for the parts of one name.
+   */
+  private static void checkShape(List<Token> tokens) {
+    int[] operators = new int[BRACKETS_MAX + 2]; // in the current expression at each depth
+    int brackets = 0;
+    int cases = 0;
+    int nameParts = 0;
+    for (int i = 0; i < tokens.size(); i++) {
+      Token token = tokens.get(i);
+      if (SYMBOL.matcher(token.image).matches() && ++operators[brackets] > OPERATORS_MAX) {
+        throw TableException.invalid("an expression has at most %d operators", OPERATORS_MAX);
+      }
+      switch (token.kind) {
+        case SqlBabelParserImpl.LPAREN, SqlBabelParserImpl.LBRACKET -> operators[++brackets] = 0;
+        case SqlBabelParserImpl.RPAREN, SqlBabelParserImpl.RBRACKET ->
+            brackets = Math.max(0, brackets - 1);
+        case SqlBabelParserImpl.COMMA -> operators[brackets] = 0;
+        case SqlBabelParserImpl.CASE -> cases++;
+        case SqlBabelParserImpl.END -> cases = Math.max(0, cases - 1);
+        case SqlBabelParserImpl.DOT ->
+            nameParts = i >= 2 && tokens.get(i - 2).kind == token.kind ? nameParts + 1 : 2;
+        default -> {}
+      }
+      if (brackets + cases > BRACKETS_MAX) {
+        throw tooDeep();
+      }
+      if (nameParts > NAME_PARTS_MAX) {
+        throw SqlState.SYNTAX_ERROR.error("a name has at most %d dotted parts", NAME_PARTS_MAX);
+      }
+    }
   }
 
   /**
@@ -342,6 +366,7 @@ final class Planner {
     if (node != null) {
       Shorthands.distinctOn(node);
       if (node instanceof SqlSelect select) {
+        Plan.checkWidth(select.getSelectList().size()); // Calcite validates it in quadratic time
         names.name(select);
       }
       SupportedSyntax.check(node);
@@ -471,6 +496,7 @@ final class Planner {
       String text, Map<String, Scan> tables, Map<Integer, Type> declared, Runnable check)
       throws SqlParseException {
     List<Token> tokens = scan(text);
+    checkShape(tokens);
     if (OTHER_STATEMENT.matcher(tokens.getFirst().image).matches()) {
       throw SqlState.FEATURE_NOT_SUPPORTED.error(
           "%s is not supported in SQL: use TABLE.ALTER for columns, RENAME for tables, and ACL"

@@ -361,6 +361,10 @@ class SqlTest {
         "too complex"
       },
       {"SELECT id" + " + id".repeat(1000) + " FROM people", "deeper than 250"},
+      {"SELECT id" + "+id".repeat(8001) + " FROM people", "at most 8000 operators"},
+      {"SELECT id" + ("+id".repeat(3000) + "+MOD(1, 2)").repeat(3), "at most 8000 operators"},
+      {"SELECT nothing" + ", 1".repeat(4096), "more than 4096 columns"},
+      {"SELECT " + "people.".repeat(8) + "id FROM people", "at most 8 dotted parts"},
       {"SELECT 1 FROM people GROUP BY CUBE(" + "id, ".repeat(30) + "id)", "256 ways"},
       {"SELECT id" + " ".repeat(65_536), "at most 65536 characters"},
     };
