@@ -63,14 +63,18 @@ class CrowdedServerTest {
   /** More scripts than the server has threads for. */
   private static final int ENDLESS_SCRIPTS = 8;
 
-  /** The launcher's flags that affect the use of memory, on a machine with two cores. */
+  /**
+   * The launcher's flags that affect the use of memory, on a machine with two cores. A server lives
+   * for seconds, so the optimizing compiler would take more CPU time than it saves.
+   */
   private static final String JVM_FLAGS =
       "-XX:ActiveProcessorCount=2 -XX:+UseCompactObjectHeaders -XX:+ExitOnOutOfMemoryError"
           + " --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow"
           + " -Dio.netty.leakDetection.level=disabled -Dio.netty.jfr.enabled=false"
           + " -XX:+UseG1GC -Xms48m -Xmn16m -XX:G1HeapRegionSize=2m -XX:+ExplicitGCInvokesConcurrent"
           + " -XX:MinHeapFreeRatio=5 -XX:MaxHeapFreeRatio=20 -XX:GCTimeRatio=1"
-          + " -XX:+UnlockExperimentalVMOptions -XX:G1ExpandByPercentOfAvailable=1";
+          + " -XX:+UnlockExperimentalVMOptions -XX:G1ExpandByPercentOfAvailable=1"
+          + " -XX:TieredStopAtLevel=1";
 
   private static final String ENDLESS = "redis.call('get', KEYS[1]) while true do end";
   private static final String LOOP = "local i = 0 while i < #ARGV do i = i + 1 end return i";
