@@ -133,7 +133,10 @@ public final class Blocking {
     }
     if (signal != null) {
       signal.future().whenComplete((result, failure) -> resume(waiter, signal.work()));
-      if (Thread.currentThread().isInterrupted() || session.hasLeft()) {
+      if (session.hasLeft()) {
+        session.closeAfterReply(); // as for any blocked client, its later commands do not run
+      }
+      if (Thread.currentThread().isInterrupted() || session.isClosing()) {
         timeOut(waiter); // the client gave up during the background work before this wait
       }
     }

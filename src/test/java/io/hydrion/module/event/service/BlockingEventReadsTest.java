@@ -131,6 +131,18 @@ class BlockingEventReadsTest {
   }
 
   @Test
+  void commandsBehindTheRead_ofAClientThatLeavesAtOnce_doNotRun() throws IOException {
+    for (int i = 0; i < 20; i++) {
+      try (RawSocket leaving = new RawSocket(server.port())) {
+        leaving.send(Bytes.of("EVENT.READ a BLOCK 0\r\nINCR n\r\n"));
+        leaving.awaitClose();
+      }
+    }
+    assertThat(call(admin, "EXISTS n")).isEqualTo("0");
+    awaitBlocked(0);
+  }
+
+  @Test
   void permissions_areCheckedAgainAfterTheWait() throws IOException {
     for (String read : List.of("EVENT.READ a", "EVENT.READALL")) {
       call(admin, "ACL SETUSER u on nopass +@all allkeys");
