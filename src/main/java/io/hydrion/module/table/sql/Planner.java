@@ -328,7 +328,8 @@ final class Planner {
     for (int i = 0; i < tokens.size(); i++) {
       Token token = tokens.get(i);
       if (SYMBOL.matcher(token.image).matches() && ++operators[brackets] > OPERATORS_MAX) {
-        throw TableException.invalid("an expression has at most %d operators", OPERATORS_MAX);
+        throw TableException.invalid(
+            "the statement is too deep: an expression has at most %d operators", OPERATORS_MAX);
       }
       switch (token.kind) {
         case SqlBabelParserImpl.LPAREN, SqlBabelParserImpl.LBRACKET -> operators[++brackets] = 0;
