@@ -1,15 +1,12 @@
 package io.hydrion.command;
 
 import io.hydrion.execution.Request;
-import io.hydrion.memory.NoMemoryException;
+import io.hydrion.memory.SlabAllocator;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 
-/** Checks for free memory before a command that could otherwise run out of it half-way. */
+/** Admits a size that the client has chosen, before the command's first change. */
 public final class MemoryCheck {
-  /** Requests smaller than this many bytes skip the up-front check for free memory. */
-  private static final int LARGE = 256 * 1024;
-
   /**
    * The maximum length of a string that fits into a record with its key, whatever the settings say.
    */
@@ -18,33 +15,14 @@ public final class MemoryCheck {
   private MemoryCheck() {}
 
   /**
-   * Checks that there is enough memory to store all of a command's arguments, before any is stored.
-   *
-   * @throws NoMemoryException if there is not
-   * @throws CommandError OOM, if they are larger than the selected store
-   */
-  public static void forArguments(Request request) {
-    request.db().requireFit(request.byteCount());
-    if (request.byteCount() > LARGE) {
-      forData(request, request.byteCount());
-    }
-  }
-
-  private static void forData(Request request, long bytes) {
-    if (bytes + bytes / 8 > request.keyspace().slabs().availableBytes()) {
-      throw NoMemoryException.forData(bytes);
-    }
-  }
-
-  /**
    * Checks that there is enough memory for a value that will be built incrementally. Replayed and
    * replicated writes are always attempted.
    */
   public static void forValue(Request request, long bytes) {
     if (request.db().wouldEmptyTheCache(bytes)) {
       throw new CommandError(Errors.OUT_OF_MEMORY);
-    } else if (bytes > LARGE && !request.isReplaying()) {
-      forData(request, bytes);
+    } else if (bytes > SlabAllocator.SMALL_MAX && !request.isReplaying()) {
+      request.keyspace().slabs().requireRoom(bytes + bytes / 8);
     }
   }
 

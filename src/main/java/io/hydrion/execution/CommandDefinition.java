@@ -5,6 +5,7 @@ import io.hydrion.protocol.spec.CommandSpec;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /** A row of the command table: a command and the code that runs it. */
@@ -82,6 +83,16 @@ public final class CommandDefinition {
 
     @Override
     protected Builder self() {
+      return this;
+    }
+
+    /**
+     * Declares how many bytes a call allocates for its last key beyond its arguments, so that a
+     * transaction can be admitted for them. The function changes nothing; it may throw a {@link
+     * io.hydrion.protocol.CommandError}.
+     */
+    public Builder allocates(ToLongFunction<Request> bytes) {
+      allocation = call -> bytes.applyAsLong((Request) call);
       return this;
     }
 

@@ -2,15 +2,15 @@ package io.hydrion.execution;
 
 import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
-import io.hydrion.memory.BufferPool;
-import io.hydrion.memory.Heap;
+import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.NoMemoryException;
-import io.hydrion.memory.WorkMemory;
+import io.hydrion.memory.SlabAllocator;
+import io.hydrion.memory.Span;
 import io.hydrion.persistence.log.Journal;
+import io.hydrion.persistence.log.ReadBuffers;
 import io.hydrion.protocol.LargeArgument;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.Arguments;
-import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Stores;
@@ -19,6 +19,7 @@ import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The effects of one thread's commands on keys, as deterministic commands that can be replayed at
@@ -32,19 +33,24 @@ import java.util.List;
  *
  * <p>While the journal has no reader, nothing is kept and naming an effect costs next to nothing.
  *
- * <p>A record is bounded by work-memory. Space for a command's effects is {@linkplain #prepare
- * reserved} before it runs. If a record still outgrows the memory, it is dropped whole, and the
- * journal gets a {@linkplain Journal#appendGap gap} that only a snapshot can fill.
+ * <p>A record may use all free memory. Whoever adds much to it asks for {@linkplain #hasRoom room}
+ * before the first change; adding itself does not fail. A record that cannot be replayed, because
+ * it has outgrown even the reserve or its command has failed half-way, is dropped whole. The
+ * journal then gets a {@linkplain Journal#appendGap gap} that only a snapshot can fill.
  */
 public final class Effects {
 
   /** The maximum length of a number with its length prefix and line ends. */
   private static final int NUMBER_MAX = 32;
 
+  /** The longest record that work is admitted for. The log's format has space for a little more. */
+  private static final long RECORD_MAX = ReadBuffers.RECORD_MAX / 16 * 15;
+
   private final Journal journal;
   private final JournalAppender appender;
   private final RecordBuffer buffer;
-  private final WorkMemory work;
+  private final MemoryBudget budget;
+  private final SlabAllocator slabs;
   private final Settings settings;
   private final Stores stores;
   private final boolean isRenaming;
@@ -75,14 +81,11 @@ public final class Effects {
    * A range of buffered commands that share the same destinations (append log, replicas or both).
    */
   private record Part(
-      int from, int to, int commands, int firstDatabase, int lastDatabase, int targets) {}
+      long from, long to, int commands, int firstDatabase, int lastDatabase, int targets) {}
 
-  private int partStart = Journal.HEAD;
+  private long partStart;
 
-  /**
-   * Whether the journal record was dropped for lack of memory. Further effects then overwrite each
-   * other in the buffer.
-   */
+  /** Whether the record will be replaced by a gap. */
   private boolean isLost;
 
   private int commands;
@@ -90,16 +93,17 @@ public final class Effects {
   private int database;
   private boolean isNamed;
 
-  /** The buffer offset of the command that is being encoded. */
-  private int commandStart;
+  /** Where the command that is being encoded begins in the record. */
+  private long commandStart;
 
   /** The number of arguments still to be added to the command that is being encoded. */
   private int missing;
 
   Effects(ServerContext context, JournalAppender appender, boolean isDiscarding) {
     journal = context.journal();
-    work = context.budget().work();
-    buffer = new RecordBuffer(work);
+    budget = context.budget();
+    slabs = context.keyspace().slabs();
+    buffer = new RecordBuffer(slabs);
     this.appender = appender;
     settings = context.settings();
     stores = context.keyspace().stores();
@@ -142,65 +146,40 @@ public final class Effects {
   }
 
   private void endPart() {
-    flatten();
-    if (commands > 0 && !isLost) {
-      parts.add(new Part(partStart, buffer.length, commands, firstDatabase, database, partTargets));
+    if (commands > 0) {
+      parts.add(new Part(partStart, buffer.size(), commands, firstDatabase, database, partTargets));
       commands = 0;
-      partStart = buffer.length;
+      partStart = buffer.size();
     }
   }
 
+  /** Returns about how many bytes of a command its record has to copy. */
+  long bytesFor(Request request) {
+    long bytes = isKept ? request.respLength() : 0;
+    for (int i = 1; isKept && i < request.argc(); i++) {
+      bytes -= request.largeArgument(i) == null ? 0 : request.length(i);
+    }
+    return bytes;
+  }
+
+  /** Whether the record may grow by about this many bytes. */
+  public boolean hasRoom(long more) {
+    long size = buffer.size() + more;
+    return !isKept
+        || size <= SlabAllocator.SMALL_MAX
+        // A record with several parts is copied for each destination.
+        || (size <= RECORD_MAX && slabs.hasRoom(more + (parts.isEmpty() ? 0 : 2 * size)));
+  }
+
   /**
-   * Reserves memory for logging a write that is about to run. A client's deletion is exempt, since
-   * it may be what frees the memory. So is a NO_MULTI command, which later logs something other
-   * than its arguments and makes its own reservation.
+   * Admits effects of about this many bytes.
    *
-   * @throws NoMemoryException when the memory cannot be reserved
+   * @throws NoMemoryException unless there is {@linkplain #hasRoom room} for them
    */
-  void prepare(Request request) {
-    long most =
-        request.byteCount() + (long) NUMBER_MAX * request.argc() + RecordBuffer.OPTIONS_BYTES;
-    if (buffer.length + most > Heap.UNCHECKED_MAX
-        && !request.isReplaying()
-        && !request.hasFlag(CommandFlags.NO_MULTI)
-        && (request.command().has(CommandFlags.DENYOOM) || request.isNested())
-        && !reserveFor(request)) {
-      throw NoMemoryException.forWork(most);
+  public void requireRoom(long more) {
+    if (!hasRoom(more)) {
+      throw NoMemoryException.forWork("there is no memory to log the command's changes.");
     }
-  }
-
-  /**
-   * Reserves buffer space for logging a request. A request or transaction that has already passed
-   * admission control is not refused because other clients have taken memory since.
-   */
-  private boolean reserveFor(Request request) {
-    long more = request.respLength() + RecordBuffer.OPTIONS_BYTES;
-    if (isKept && !isLoadable(more)) {
-      return false;
-    }
-    for (int i = 1; i < request.argc(); i++) {
-      more -= request.largeArgument(i) == null ? 0 : request.length(i);
-    }
-    return !isKept
-        || isLost
-        || buffer.hasSpace(more)
-        || buffer.grow(more, request.isCalledByScript());
-  }
-
-  /** Reserves memory for further effects of about this many bytes; false when there is none. */
-  public boolean tryReserve(long more) {
-    return !isKept
-        || isLost
-        || buffer.hasSpace(more + RecordBuffer.OPTIONS_BYTES)
-        || (isLoadable(more) && buffer.grow(more + RecordBuffer.OPTIONS_BYTES, true));
-  }
-
-  /**
-   * Whether the record would still be small enough to replay. A restart or a replica needs about
-   * three times its size: for a growing read buffer, and for the stored data.
-   */
-  private boolean isLoadable(long more) {
-    return buffer.length + more <= Math.max(work.max(), work.limit()) / 3;
   }
 
   /**
@@ -294,30 +273,19 @@ public final class Effects {
     if (missing > 0) {
       missing = 0;
       commands--;
-      buffer.length = commandStart;
-      buffer.inserts.truncate(buffer.length);
+      try (RecordBuffer.Detached record = buffer.detach()) {
+        record.putBack(0, commandStart);
+      }
       isNamed = false;
     }
   }
 
   /**
-   * Called when a command runs out of memory after a partial change. Unless it has supplied
-   * explicit effects, its journal record is dropped, because a replay would run the whole command.
+   * Called when a command fails after a partial change. Unless it has supplied explicit effects,
+   * its journal record is dropped, because a replay would run the whole command.
    */
   void failedHalfWay() {
-    if (isKept && !isNamed) {
-      lose();
-    }
-  }
-
-  /**
-   * Drops the journal record, leaving a gap in the journal. Called when effects were recorded for
-   * changes that then did not happen.
-   */
-  public void retract() {
-    if (isKept) {
-      lose();
-    }
+    isLost |= isKept && !isNamed;
   }
 
   /**
@@ -336,7 +304,6 @@ public final class Effects {
     // In a transaction or script, buffer the command with the surrounding writes, so that replicas
     // receive them in order.
     if (request.worker().isNested()) {
-      prepare(request);
       int before = targets;
       setTargets(before & Journal.READERS);
       begin(request.propagation().effectDatabase(), request.argc())
@@ -369,13 +336,16 @@ public final class Effects {
 
   private void open(int inDatabase, int argc) {
     assert missing == 0 : missing + " arguments missing";
+    // Effects that nobody could refuse, such as expiries, may be far larger than what causes them.
+    isLost |= buffer.size() > SlabAllocator.SMALL_MAX && budget.isOverdrawn(2);
+    if (isLost) {
+      buffer.clear();
+    }
     select(inDatabase);
     commands++;
     missing = argc;
-    if (!reserve(NUMBER_MAX)) {
-      throw new AssertionError("even the buffer of a lost record has space for a header");
-    }
-    commandStart = buffer.length;
+    commandStart = buffer.size();
+    buffer.makeSpace(NUMBER_MAX);
     buffer.putCount('*', argc);
   }
 
@@ -407,7 +377,8 @@ public final class Effects {
   @SuppressWarnings("deprecation") // gets the ASCII bytes without an encoder
   public Effects word(String text) {
     int n = text.length();
-    if (isKept && beginArgument(n)) {
+    if (isKept) {
+      beginArgument(n);
       text.getBytes(0, n, buffer.bytes, buffer.length);
       buffer.length += n;
       buffer.putLineEnd();
@@ -417,7 +388,8 @@ public final class Effects {
 
   /** Adds a number as an argument. */
   public Effects number(long value) {
-    if (isKept && beginArgument(Bytes.decimalLength(value))) {
+    if (isKept) {
+      beginArgument(Bytes.decimalLength(value));
       buffer.length = Bytes.putDecimal(buffer.bytes, buffer.length, value);
       buffer.putLineEnd();
     }
@@ -436,33 +408,11 @@ public final class Effects {
   public Effects argument(Arguments arguments, int i) {
     LargeArgument large =
         isKept && arguments instanceof Request request ? request.largeArgument(i) : null;
-    if (large != null && mayInsert(arguments.length(i))) {
-      missing--;
-      if (reserve(NUMBER_MAX)) {
-        buffer.putCount('$', arguments.length(i));
-        buffer.inserts.add(buffer.length, large.bytes(), large.span());
-        buffer.putLineEnd();
-      }
+    if (large != null) {
+      put(large.bytes(), 0, arguments.length(i), large.span());
       return this;
     }
     return bytes(arguments.buffer(i), arguments.offset(i), arguments.length(i));
-  }
-
-  /**
-   * Whether a large argument may be referenced instead of copied. Not if the record has several
-   * parts, which get copied, or if its length might overflow an int.
-   */
-  private boolean mayInsert(int more) {
-    return parts.isEmpty()
-        && buffer.length + buffer.inserts.length() + more < RecordBuffer.RECORD_MAX / 2;
-  }
-
-  /** Copies the large arguments that were only referenced into the record's buffer. */
-  private void flatten() {
-    int inserted = (int) buffer.inserts.length();
-    if (inserted > 0 && reserve(inserted)) {
-      buffer.copyInserts();
-    }
   }
 
   /** Adds arguments of the current command. */
@@ -478,16 +428,14 @@ public final class Effects {
   }
 
   public Effects bytes(byte[] a, int off, int len) {
-    if (isKept && beginArgument(len)) {
-      System.arraycopy(a, off, buffer.bytes, buffer.length, len);
-      buffer.length += len;
-      buffer.putLineEnd();
-    }
-    return this;
+    return isKept ? bytes(ByteBuffer.wrap(a), off, len) : this;
   }
 
   public Effects bytes(ByteBuffer a, int off, int len) {
-    if (isKept && beginArgument(len)) {
+    if (isKept && len > RecordBuffer.SPACE_MAX - NUMBER_MAX) {
+      put(a, off, len, null);
+    } else if (isKept) {
+      beginArgument(len);
       Buffers.copy(a, off, buffer.bytes, buffer.length, len);
       buffer.length += len;
       buffer.putLineEnd();
@@ -495,30 +443,21 @@ public final class Effects {
     return this;
   }
 
-  private boolean beginArgument(int len) {
+  /** Adds a large argument. */
+  private void put(ByteBuffer a, int off, int len, @Nullable Span span) {
     missing--;
-    if (!reserve((long) NUMBER_MAX + len)) {
-      return false;
-    }
+    buffer.makeSpace(NUMBER_MAX);
     buffer.putCount('$', len);
-    return true;
+    buffer.put(a, off, len, span);
+    buffer.makeSpace(NUMBER_MAX);
+    buffer.putLineEnd();
   }
 
-  /**
-   * Reserves buffer space for {@code more} bytes, and drops the record if memory runs out. Returns
-   * false if the bytes cannot be written.
-   */
-  private boolean reserve(long more) {
-    if (buffer.hasSpace(more) || (!isLost && buffer.grow(more, false))) {
-      return true;
-    }
-    lose();
-    return buffer.hasSpace(more);
-  }
-
-  private void lose() {
-    isLost = true;
-    clear();
+  /** Begins a short argument, and makes space for its bytes. */
+  private void beginArgument(int len) {
+    missing--;
+    buffer.makeSpace(NUMBER_MAX + len);
+    buffer.putCount('$', len);
   }
 
   // ---- appending
@@ -527,31 +466,27 @@ public final class Effects {
    * Appends the effects to the journal as one atomic record. The locks of their keys must be held.
    */
   public void append() {
-
-    if (parts.isEmpty()) {
+    if (parts.isEmpty() || isLost) {
       append(commands > 1, partTargets);
     } else {
       endPart();
-      List<Part> all = List.copyOf(parts);
-      byte[] from = buffer.detach();
-      if (appender.isRelayed()) {
-        appendParts(from, all, Journal.LOG); // the readers have the primary's commands
-      } else {
-        appendForEachTarget(from, all);
+      try (RecordBuffer.Detached record = buffer.detach()) {
+        if (appender.isRelayed()) {
+          appendParts(record, Journal.LOG); // the readers have the primary's commands
+        } else {
+          appendForEachTarget(record);
+        }
       }
-      BufferPool.release(from);
     }
     forget();
   }
 
   /** Appends one record for the readers, and then one for the append log. */
-  private void appendForEachTarget(byte[] from, List<Part> all) {
+  private void appendForEachTarget(RecordBuffer.Detached record) {
     journal.suspendMarkers();
     try {
-      appendParts(from, all, Journal.READERS);
-      if (!isLost) {
-        appendParts(from, all, Journal.LOG);
-      }
+      appendParts(record, Journal.READERS);
+      appendParts(record, Journal.LOG);
     } finally {
       journal.resumeMarkers();
     }
@@ -573,30 +508,23 @@ public final class Effects {
    * Appends the effects meant for one destination (append log or replicas) as a single journal
    * record.
    */
-  private void appendParts(byte[] from, List<Part> all, int target) {
+  private void appendParts(RecordBuffer.Detached record, int target) {
     commands = 0;
-    clear();
-    for (Part part : all) {
+    buffer.clear();
+    for (Part part : parts) {
       if ((part.targets & target) != 0) {
-        add(from, part);
+        select(part.firstDatabase);
+        record.putBack(part.from, part.to);
+        commands += part.commands;
+        database = part.lastDatabase;
       }
     }
     append(commands > 1, target);
   }
 
-  private void add(byte[] from, Part part) {
-    select(part.firstDatabase);
-    if (reserve(part.to - part.from)) {
-      System.arraycopy(from, part.from, buffer.bytes, buffer.length, part.to - part.from);
-      buffer.length += part.to - part.from;
-    }
-    commands += part.commands;
-    database = part.lastDatabase;
-  }
-
   private void append(boolean isGroup, int to) {
     assert missing == 0 : missing + " arguments missing";
-    if (isLost) {
+    if (isLost || buffer.size() > ReadBuffers.RECORD_MAX - ReadBuffers.READ) {
       appender.appendGap();
     } else if (commands > 0) {
       appender.append(buffer, isGroup, firstDatabase, database, to);
@@ -609,14 +537,8 @@ public final class Effects {
     missing = 0;
     appender.setAwaited(false);
     isLost = false;
-    clear();
-  }
-
-  private void clear() {
     parts.clear();
-
-    partStart = Journal.HEAD;
-    commandStart = Journal.HEAD;
+    partStart = 0;
     buffer.clear();
   }
 }

@@ -371,9 +371,9 @@ final class HandlerRunner {
   private void call(Request request, CommandHandler handler, RespWriter out) {
     int length = out.length();
     long drained = out.drained();
-    request.memory().checkBeforeStart();
+    request.memory().admit();
     if (request.command().has(CommandFlags.WRITE)) {
-      write(request, handler, out, request.worker().effects());
+      write(request, handler, out);
     } else {
       handler.handle(request, out);
     }
@@ -439,10 +439,7 @@ final class HandlerRunner {
    * Runs a write command to completion even if there is no memory for its reply, because a partial
    * write could not be logged.
    */
-  private void write(Request request, CommandHandler handler, RespWriter out, Effects effects) {
-    if (effects.isKept()) {
-      effects.prepare(request);
-    }
+  private static void write(Request request, CommandHandler handler, RespWriter out) {
     boolean hasOverflowed;
     out.deferOverflow();
     try {

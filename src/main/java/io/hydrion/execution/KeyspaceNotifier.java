@@ -2,16 +2,23 @@ package io.hydrion.execution;
 
 import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.change.PostCommandTasks;
+import io.hydrion.execution.change.PostCommandTasks.Message;
 import io.hydrion.execution.pubsub.PubSub;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 
 /** Publishes keyspace events, as set by notify-keyspace-events. Thread-safe. */
 final class KeyspaceNotifier {
+  /** Messages are joined in one buffer until they have this many bytes. */
+  private static final int RUN_BYTES_MAX = 256 * 1024;
+
   private final ServerFlags flags;
   private final PubSub pubSub;
 
@@ -27,7 +34,7 @@ final class KeyspaceNotifier {
   void publish(Worker worker, List<PostCommandTasks.Notice> notices) {
     int messages = 0;
     for (PostCommandTasks.Notice notice : notices) {
-      messages += notice instanceof PostCommandTasks.Message ? 1 : 0;
+      messages += notice instanceof Message ? 1 : 0;
     }
     if (messages > 1) {
       pubSub.publishTogether(() -> publishEach(worker, notices));
@@ -37,15 +44,32 @@ final class KeyspaceNotifier {
   }
 
   private void publishEach(Worker worker, List<PostCommandTasks.Notice> notices) {
-    for (PostCommandTasks.Notice notice : notices) {
-      switch (notice) {
-        case PostCommandTasks.Event event -> publish(worker, event);
-        case PostCommandTasks.Message message -> {
-          pubSub.publish(worker, message.kind(), message.channel(), message.payload());
-          BufferPool.release(message.payload().array());
+    for (int i = 0; i < notices.size(); ) {
+      switch (notices.get(i)) {
+        case PostCommandTasks.Event event -> {
+          publish(worker, event);
+          i++;
         }
+        case Message first -> i += publishRun(worker, first, notices.subList(i, notices.size()));
       }
     }
+  }
+
+  /** Publishes the leading messages that go to one channel, and returns how many they are. */
+  private int publishRun(Worker worker, Message first, List<PostCommandTasks.Notice> notices) {
+    List<ByteBuffer> run = new ArrayList<>();
+    long bytes = 0;
+    while (run.size() < notices.size()
+        && bytes < RUN_BYTES_MAX
+        && notices.get(run.size()) instanceof Message next
+        && next.kind() == first.kind()
+        && Arrays.equals(next.channel(), first.channel())) {
+      run.add(next.payload());
+      bytes += next.channel().length + next.payload().remaining();
+    }
+    pubSub.publishAll(worker, first.kind(), first.channel(), run);
+    run.forEach(payload -> BufferPool.release(payload.array()));
+    return run.size();
   }
 
   private void publish(Worker worker, PostCommandTasks.Event event) {

@@ -2,32 +2,34 @@ package io.hydrion.execution;
 
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
-import io.hydrion.memory.MemoryBudget;
-import io.hydrion.memory.Reservation;
-import io.hydrion.memory.WorkMemory;
+import io.hydrion.memory.SlabAllocator;
+import io.hydrion.memory.Span;
 import io.hydrion.persistence.log.Inserts;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The growing buffer in which {@link Effects} encodes one journal record. A large buffer comes from
- * the pool and counts against work-memory. Belongs to a worker.
+ * The buffer in which {@link Effects} encodes one journal record. Its array is bounded: whenever
+ * that is full, the content moves to a span of the slabs, which the append log and the backlog then
+ * share. So a long record takes its own size, once. Belongs to a worker.
  */
 final class RecordBuffer {
   private static final int KEPT_MAX = 64 * 1024;
+  private static final int ARRAY_MAX = Heap.UNCHECKED_MAX / 2;
 
-  /**
-   * Spare bytes for the small arguments that follow a large one, and for the suffix that the
-   * journal appends.
-   */
-  static final int OPTIONS_BYTES = 256;
+  /** The most that {@link #makeSpace} can be asked for. */
+  static final int SPACE_MAX = ARRAY_MAX / 2;
 
-  static final long RECORD_MAX = Integer.MAX_VALUE - 128;
-  private final Reservation reservation;
+  /** A range of a record, with its span unless it is on the heap. */
+  record Piece(ByteBuffer bytes, @Nullable Span span) {}
+
+  private final SlabAllocator slabs;
 
   byte[] bytes = new byte[1024];
 
@@ -37,68 +39,92 @@ final class RecordBuffer {
    */
   private byte[] kept = bytes;
 
-  /**
-   * Large arguments that the record references instead of copying. They are valid only until their
-   * command ends, like the record itself.
-   */
-  final Inserts inserts = new Inserts();
+  /** The parts of the record that are not in the array. */
+  Inserts inserts = new Inserts();
 
   int length = Journal.HEAD;
 
-  RecordBuffer(WorkMemory work) {
-    reservation = work.reservation(MemoryBudget.Part.LOG);
+  RecordBuffer(SlabAllocator slabs) {
+    this.slabs = slabs;
   }
 
-  /**
-   * Whether the buffer has space for {@code more} bytes plus the suffix that the journal appends.
-   */
-  boolean hasSpace(long more) {
-    return bytes.length - length >= more + Journal.TAIL;
+  /** The length of the whole record, in bytes. */
+  long size() {
+    return length - Journal.HEAD + inserts.length();
   }
 
-  private long capacityFor(long more) {
-    long wanted = length + more + Journal.TAIL + OPTIONS_BYTES;
-    return Math.max(wanted, Math.min(bytes.length * 3L / 2, RECORD_MAX));
-  }
-
-  /**
-   * Grows the record's buffer.
-   *
-   * @param mayFail if false, the buffer grows even beyond the free work-memory
-   */
-  boolean grow(long more, boolean mayFail) {
-    long capacity = capacityFor(more);
-    if (capacity <= KEPT_MAX) {
-      kept = Arrays.copyOf(bytes, (int) capacity);
-      bytes = kept;
-      return true;
-    } else if (!mayFail || capacity <= Heap.UNCHECKED_MAX) {
-      reservation.add(capacity);
-    } else if (!reservation.tryGrow(capacity)) {
-      return false;
+  /** Makes space in the array for this many bytes, plus the suffix that the journal appends. */
+  void makeSpace(int more) {
+    if (bytes.length - length < more + Journal.TAIL) {
+      grow(more + Journal.TAIL);
     }
-    byte[] larger = capacity > RECORD_MAX ? null : BufferPool.tryTake((int) capacity);
-    reservation.add((larger == null ? 0 : larger.length) - capacity);
-    if (larger != null) {
+  }
+
+  private void grow(int more) {
+    if (length + more > ARRAY_MAX) {
+      spill();
+    }
+    if (length + more <= bytes.length) {
+      return;
+    }
+    int capacity = Math.clamp(2L * bytes.length, length + more, ARRAY_MAX);
+    if (capacity <= KEPT_MAX) {
+      kept = Arrays.copyOf(bytes, capacity);
+      bytes = kept;
+    } else {
+      byte[] larger = BufferPool.take(capacity);
       System.arraycopy(bytes, 0, larger, 0, length);
       BufferPool.release(takePooled());
       bytes = larger;
     }
-    return larger != null;
+  }
+
+  /** Empties the array into a new span. */
+  private void spill() {
+    Inserts before = inserts;
+    inserts = new Inserts();
+    Span copy = copy(ByteBuffer.wrap(bytes), Journal.HEAD, length - Journal.HEAD);
+    before.forEachPiece(
+        bytes,
+        Journal.HEAD,
+        length,
+        (piece, span) -> {
+          if (span != null) {
+            inserts.add(Journal.HEAD, piece, span);
+          } else if (piece.hasRemaining()) {
+            int at = copy.offset() + piece.position() - Journal.HEAD;
+            inserts.add(Journal.HEAD, copy.buffer().slice(at, piece.remaining()), copy);
+          }
+        });
+    copy.release();
+    before.release();
+    length = Journal.HEAD;
+  }
+
+  private Span copy(ByteBuffer a, int off, int len) {
+    Span span = slabs.allocate(len);
+    span.setUse(Span.Use.ARGUMENT);
+    Buffers.copy(a, off, span.buffer(), span.offset(), len);
+    return span;
   }
 
   /**
-   * Switches back to the worker's own buffer. Returns the pooled buffer that was in use, or an
-   * empty array if there was none.
+   * Appends bytes of any length.
+   *
+   * @param span the memory that holds them, if the record may refer to it instead of copying
    */
-  byte[] takePooled() {
-    byte[] pooled = bytes;
-    if (pooled == kept) {
-      return Bytes.EMPTY;
+  void put(ByteBuffer a, int off, int len, @Nullable Span span) {
+    if (span != null && len >= BufferPool.POOLED_MIN) {
+      inserts.add(length, a.slice(off, len), span);
+    } else if (len > SPACE_MAX) {
+      Span copy = copy(a, off, len);
+      inserts.add(length, copy.buffer().slice(copy.offset(), len), copy);
+      copy.release();
+    } else {
+      makeSpace(len);
+      Buffers.copy(a, off, bytes, length, len);
+      length += len;
     }
-    reservation.add(-pooled.length);
-    bytes = kept;
-    return pooled;
   }
 
   void putCount(char prefix, int n) {
@@ -116,26 +142,73 @@ final class RecordBuffer {
     bytes[length++] = '\n';
   }
 
-  /** Copies the referenced large arguments into the array, which must have space for them. */
-  void copyInserts() {
-    List<ByteBuffer> pieces = inserts.pieces(bytes, 0, length);
-    length += (int) inserts.length();
-    int end = length;
-    for (ByteBuffer piece : pieces.reversed()) {
-      end -= piece.remaining();
-      Buffers.copy(piece, piece.position(), bytes, end, piece.remaining());
+  /**
+   * Switches back to the worker's own buffer. Returns the pooled buffer that was in use, or an
+   * empty array if there was none.
+   */
+  byte[] takePooled() {
+    byte[] pooled = bytes;
+    if (pooled == kept) {
+      return Bytes.EMPTY;
     }
-    inserts.truncate(0);
+    bytes = kept;
+    return pooled;
   }
 
-  /** Returns the record's bytes in an array that the caller owns, and must release to the pool. */
-  byte[] detach() {
-    return bytes == kept ? Arrays.copyOf(kept, length) : takePooled();
+  /** Removes the record, so that ranges of it can be appended again. */
+  Detached detach() {
+    Detached record = new Detached(Arrays.copyOf(bytes, length), inserts);
+    inserts = new Inserts();
+    clear();
+    return record;
   }
 
   void clear() {
-    inserts.truncate(0);
+    inserts.release();
     length = Journal.HEAD;
     BufferPool.release(takePooled());
+  }
+
+  /** A record that has been taken out of its buffer. */
+  final class Detached implements AutoCloseable {
+    private final List<Piece> pieces = new ArrayList<>();
+    private final Inserts held;
+
+    // The piece at which the last range ended, and its offset in the record.
+    private int index;
+    private long start;
+
+    private Detached(byte[] array, Inserts held) {
+      this.held = held;
+      held.forEachPiece(
+          array,
+          Journal.HEAD,
+          array.length,
+          (piece, span) -> pieces.add(new Piece(piece.slice(), span)));
+    }
+
+    /** Appends a range of this record to the buffer. Ascending ranges take no search. */
+    void putBack(long from, long to) {
+      if (from < start) {
+        index = 0;
+        start = 0;
+      }
+      for (long at = from; at < to; ) {
+        Piece piece = pieces.get(index);
+        long end = start + piece.bytes.capacity();
+        if (at < end) {
+          put(piece.bytes, (int) (at - start), (int) (Math.min(to, end) - at), piece.span);
+          at = Math.min(to, end);
+        } else {
+          index++;
+          start = end;
+        }
+      }
+    }
+
+    @Override
+    public void close() {
+      held.release();
+    }
   }
 }

@@ -5,15 +5,23 @@ import io.hydrion.memory.Heap;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.Reservation;
+import io.hydrion.memory.SlabAllocator;
+import io.hydrion.memory.SlabAllocator.Promise;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import io.hydrion.store.list.ListValue;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Owns the {@link Budget} of a running command, and checks the command against memory limits. */
+/**
+ * Admits a command for the memory that it will take, and owns its {@link Budget}. What it stores
+ * and logs after that does not fail.
+ */
 public final class RequestMemory {
   /**
    * The bytes that a command may use without a reservation. The total is bounded, since each thread
@@ -36,12 +44,21 @@ public final class RequestMemory {
   private static final long STEPS_PER_BYTE = 16;
   private static final long STEPS_PER_ARGUMENT = 256;
 
+  /** About the most that an index or a collection takes for an argument, beside its bytes. */
+  private static final int BYTES_PER_ARGUMENT = 24;
+
   private static final Set<String> COLLECTIONS =
       Set.of("hash", "list", "set", "sorted-set", "geo", "stream", "array");
 
   private final Request request;
   private final Worker worker;
+  private final SlabAllocator slabs;
   private final Budget budget;
+  private @Nullable Promise promise;
+
+  /** Whether this is an EXEC whose commands have been admitted together. */
+  private boolean isAdmittedWhole;
+
   private boolean isBudgetUsed;
   private @Nullable AtomicTimeLimit timeLimit;
   private long handedOverBytes;
@@ -51,6 +68,7 @@ public final class RequestMemory {
     this.request = request;
     worker = request.worker();
     ServerContext context = worker.context();
+    slabs = context.keyspace().slabs();
     Reservation reservation = context.budget().work().reservation(MemoryBudget.Part.COMMANDS);
     budget = new Budget(reservation, UNRESERVED_MAX, context.clock());
   }
@@ -58,7 +76,7 @@ public final class RequestMemory {
   Budget budget() {
     if (!isBudgetUsed) {
       isBudgetUsed = true;
-      budget.setMandatory(request.isReplaying());
+      budget.setMandatory(request.isReplaying() || (worker.isNested() && request.isWrite()));
     }
     return budget;
   }
@@ -134,6 +152,11 @@ public final class RequestMemory {
 
   /** Releases all memory reserved by the command, after its handler has returned. */
   void release() {
+    isAdmittedWhole = false;
+    if (promise != null) {
+      promise.close();
+      promise = null;
+    }
     if (isBudgetUsed) {
       isBudgetUsed = false;
       handedOverBytes = request.suspension().work() == null ? 0 : budget.bytes();
@@ -148,37 +171,112 @@ public final class RequestMemory {
     }
   }
 
+  // ---- admission
+
+  /** Returns about the most memory that storing a command's arguments takes. */
+  static long storedBytes(long bytes, int arguments) {
+    return bytes + bytes / 8 + (long) BYTES_PER_ARGUMENT * arguments;
+  }
+
+  /** Returns the memory that the key at an argument has now. It changes nothing. */
+  public long bytesOf(int key) {
+    Entry entry = request.key(key);
+    Partition partition = request.db().partition(entry);
+    return partition.findInMemory(entry) ? partition.bytesOf(entry) : 0;
+  }
+
+  /** Returns what has to be allocated for the string at an argument to have this length. */
+  public long bytesToExtend(int key, long length) {
+    return length > bytesOf(key) ? length : 0;
+  }
+
   /**
-   * Refuses a command before it begins if it might run out of memory half-way.
+   * Admits a command before its handler runs.
    *
-   * @throws NoMemoryException in that case
+   * @throws NoMemoryException if it is refused
    */
-  void checkBeforeStart() {
-    if (request.command().has(CommandFlags.DENYOOM)
-        && (worker.isNested() || request.keyspace().slabs().isFull())) {
+  void admit() {
+    boolean grows = request.command().has(CommandFlags.DENYOOM);
+    if ((grows && worker.isNested()) || (slabs.isFull() && request.command().mayGrow())) {
       checkDataLimit();
     }
-    if (worker.isNested()
-        && worker.changes().isFull()
-        && request.isCalledByScript()
-        && !request.isReplaying()) {
-      throw NoMemoryException.forWork(0);
+    long bytes = storedBytes(request.byteCount(), request.argc());
+    if (worker.isCalledByScript()) {
+      checkRunaway(bytes);
+      request.db().requireFit(grows ? request.byteCount() : 0);
+    } else if (worker.isNested()) {
+      return;
     }
-    // Limit the length of key names, because they are copied later, e.g. for WATCH and keyspace
-    // notifications.
-    if (request.byteCount() > UNRESERVED_MAX) {
-      request.keys((i, flags) -> checkName(request.length(i)));
-      if (request.command().has(CommandFlags.DENYOOM)
-          && COLLECTIONS.contains(request.command().group())) {
-        checkElements();
+    if (bytes > SlabAllocator.SMALL_MAX) {
+      checkLengths();
+      if (grows && !request.suspension().isRetry()) {
+        admitLarge(bytes);
       }
     }
   }
 
-  private void checkElements() {
-    for (int i = 1; i < request.argc(); i++) {
-      if (request.length(i) > elementLengthMax()) {
-        throw NoMemoryException.forWork(request.length(i));
+  private void admitLarge(long bytes) {
+    // A single string keeps its argument's memory, or else is tried as one allocation.
+    boolean isOneString =
+        request.command().hasOneKey() && request.command().group().equals("string");
+    // A NO_MULTI command logs something other than its arguments, and asks for that itself.
+    boolean isLogged = !request.hasFlag(CommandFlags.NO_MULTI);
+    if (isLogged && !request.isReplaying()) {
+      // The record shares large arguments, but a restart has to hold it beside the stored value.
+      worker.effects().requireRoom(request.respLength());
+    }
+    long logged = isLogged ? worker.effects().bytesFor(request) : 0;
+    promise = slabs.promise((isOneString ? 0 : bytes) + logged);
+  }
+
+  /** Stops a script whose log record or whose messages have used up the memory. */
+  private void checkRunaway(long bytes) {
+    if (request.hasFlag(CommandFlags.WRITE | CommandFlags.MAY_REPLICATE)) {
+      worker.effects().requireRoom(bytes);
+    }
+    if (worker.changes().isFull() && !request.isReplaying()) {
+      throw NoMemoryException.forWork(0);
+    }
+  }
+
+  /**
+   * Admits all commands of a transaction that may add to the data. Call this for its EXEC.
+   *
+   * @param storedBytes about the most that they store
+   * @param queuedBytes the size of their copies, which is also about that of their log record
+   * @throws NoMemoryException if the transaction is refused
+   */
+  void admitTransaction(long storedBytes, long queuedBytes) {
+    if (slabs.isFull()) {
+      throw NoMemoryException.forData(storedBytes);
+    }
+    if (storedBytes + queuedBytes > SlabAllocator.SMALL_MAX) {
+      long logged = worker.effects().isKept() ? queuedBytes : 0;
+      worker.effects().requireRoom(logged);
+      // The copies are on the heap, which shares the memory. The keys that were evicted for the
+      // transaction make up for that, by leaving space within the slabs.
+      promise = slabs.promise(storedBytes + logged + Math.max(0, queuedBytes - slabs.idleBytes()));
+    }
+    isAdmittedWhole = true;
+  }
+
+  /**
+   * Refuses a key name or an element that is too long.
+   *
+   * @throws NoMemoryException in that case
+   */
+  void checkLengths() {
+    if (request.byteCount() <= UNRESERVED_MAX) {
+      return;
+    }
+    request.keys((i, flags) -> checkName(request.length(i)));
+    String group = request.command().group();
+    if (request.command().has(CommandFlags.DENYOOM) && COLLECTIONS.contains(group)) {
+      long most = group.equals("list") ? ListValue.ELEMENT_MAX : Long.MAX_VALUE;
+      for (int i = 1; i < request.argc(); i++) {
+        if (request.length(i) > Math.min(most, elementLengthMax())) {
+          throw NoMemoryException.forWork(request.length(i));
+        }
       }
     }
   }
@@ -194,14 +292,16 @@ public final class RequestMemory {
   /**
    * Refuses a command when the dataset is too large to be loaded again. This covers commands that,
    * as in Redis, may grow the data beyond maxmemory. A margin still lets consumers drain a full
-   * server.
+   * server. The commands of an admitted transaction may overdraw a reserve instead.
    *
    * @throws NoMemoryException if the command is refused
    */
   public void checkDataLimit() {
     MemoryBudget server = worker.context().budget();
-    if (request.keyspace().slabs().isFull()
-        || (!request.isReplaying() && server.machineExcess() > server.capacity() / 32)) {
+    if (worker.request().memory().isAdmittedWhole
+        ? server.isOverdrawn(1)
+        : slabs.isFull()
+            || (!request.isReplaying() && server.machineExcess() > server.capacity() / 32)) {
       throw NoMemoryException.forData(request.byteCount());
     }
   }

@@ -9,6 +9,7 @@ import io.hydrion.execution.session.QueuedCommand;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.Transaction;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -64,7 +65,7 @@ public final class Transactions {
    */
   public boolean add(Session session, Transaction transaction, Request request) {
     if (request.command().has(CommandTrait.SELECTS_DATABASE)) {
-      select(transaction, request);
+      transaction.select(selected(request, transaction.database()));
     }
     if (transaction.hasFailed() || session.watched().isDirty()) {
       return true;
@@ -90,6 +91,10 @@ public final class Transactions {
 
   private boolean queue(Transaction transaction, Request request) {
     try {
+      request.memory().checkLengths();
+      if (request.isReplaying()) {
+        Heap.require(request.byteCount()); // a primary is not closed for its memory as clients are
+      }
       transaction.add(request.queue());
       return true;
     } catch (NoMemoryException e) {
@@ -97,15 +102,14 @@ public final class Transactions {
     }
   }
 
-  private void select(Transaction transaction, Request request) {
-    Stores stores = context.keyspace().stores();
+  /** Returns the database that is selected after a SELECT. */
+  static int selected(Request request, int before) {
+    Stores stores = request.keyspace().stores();
     long number =
         request.isLong(1)
             ? request.longAt(1)
             : stores.numberOf(request.text(1, StoreDefinition.NAME_MAX + 1));
-    if (stores.exists(number)) {
-      transaction.select((int) number);
-    }
+    return stores.exists(number) ? (int) number : before;
   }
 
   /** Discards a client's queued commands and watches. The caller owns the session. */
@@ -188,10 +192,7 @@ public final class Transactions {
         out.nilArray();
       } else {
         watches.unwatchAll(session);
-        // Size the journal buffer once, not by doubling.
-        if (request.isWrite() && transaction.memory() > LARGE) {
-          request.worker().effects().tryReserve(transaction.memory());
-        }
+        TransactionAdmission.admit(request, transaction);
         run(request.worker(), session, transaction, out);
       }
     } finally {

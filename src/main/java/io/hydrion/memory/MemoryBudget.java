@@ -325,6 +325,14 @@ public final class MemoryBudget implements AutoCloseable {
         + Math.max(1 << 20, capacity / 32);
   }
 
+  /**
+   * Whether the slabs exceed their limit by more than this many reserves. Admitted work may use up
+   * one, and its log record a second. A server can still load that much.
+   */
+  public boolean isOverdrawn(int reserves) {
+    return slabs.isFull() && slabs.availableBytes() < -reserves * (total / 64);
+  }
+
   /** The most that maxmemory can be on this machine. */
   public long capacity() {
     return capacity;

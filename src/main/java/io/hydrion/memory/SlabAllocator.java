@@ -3,6 +3,8 @@ package io.hydrion.memory;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.PaddedLong;
 import java.nio.ByteBuffer;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
@@ -12,6 +14,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * The memory of a server's keys, values and large arguments, as {@link Span}s. They are pages of
  * native slabs, or else buffers on the Java heap. Sizes are in bytes. Thread-safe.
+ *
+ * <p>An ordinary {@linkplain #allocate allocation} does not fail, even beyond the limit. So work is
+ * admitted before it begins: small work while the allocator is not {@linkplain #isFull full}, and
+ * large work with a {@link #promise}.
  */
 public final class SlabAllocator {
   /** The maximum size of one allocation, in bytes. */
@@ -35,10 +41,10 @@ public final class SlabAllocator {
    */
   private static final long DIRTY_MIN = 64 << 20;
 
-  /**
-   * The allocator counts as full when fewer than this many bytes are free. This margin keeps small
-   * commands from running out of memory half-way.
-   */
+  /** Work up to this size needs no {@link #promise}. */
+  public static final int SMALL_MAX = 256 << 10;
+
+  /** The allocator counts as full when fewer than this many bytes are free for small work. */
   private static final int HEADROOM = 2 << 20;
 
   /**
@@ -57,6 +63,11 @@ public final class SlabAllocator {
   private final AtomicLong paddingBytes = new AtomicLong();
   private final AtomicLong receivingBytes = new AtomicLong();
   private final AtomicLong retainedBytes = new AtomicLong();
+  private final Map<Thread, Long> promises = new ConcurrentHashMap<>();
+
+  /** The bytes that are left in each large address space; see {@link #setAddressable}. */
+  private final Map<Object, Long> addressable = new ConcurrentHashMap<>();
+
   private final AtomicBoolean isPrefaulting = new AtomicBoolean();
   private volatile LongSupplier limit = () -> Long.MAX_VALUE;
   private volatile @Nullable Executor background;
@@ -117,11 +128,16 @@ public final class SlabAllocator {
   }
 
   /**
-   * Returns the bytes of spans that are not stored data: request arguments, and deleted values that
-   * are still being sent.
+   * Returns the bytes of spans that are not stored data: request arguments, log records, and
+   * deleted values that are still being sent.
    */
   public long inTransitBytes() {
     return receivingBytes.get() + retainedBytes();
+  }
+
+  /** Returns at least how many bytes within the spans of stored data are unused. */
+  public long idleBytes() {
+    return Math.max(0, activeBytes() - inTransitBytes() - keyBytes());
   }
 
   /** Returns the bytes of deleted values that are still being sent. */
@@ -129,12 +145,28 @@ public final class SlabAllocator {
     return retainedBytes.get();
   }
 
-  /** Returns how many more bytes can be allocated within the limit. */
+  // ---- admission
+
+  /** Returns how many more bytes can be allocated within the limit; negative beyond it. */
   public long availableBytes() {
-    return limit.getAsLong() - activeBytes();
+    long available = limit.getAsLong() - activeBytes();
+    for (long left : addressable.values()) {
+      available = Math.min(available, left);
+    }
+    return available;
   }
 
-  /** Whether so little is available that a small command might fail half-way. */
+  /**
+   * Stops admitting work that would exhaust an owner's addresses.
+   *
+   * @param bytes how many more it can address; {@link Long#MAX_VALUE} removes the bound
+   */
+  public void setAddressable(Object owner, long bytes) {
+    addressable.compute(owner, (any, old) -> bytes == Long.MAX_VALUE ? null : bytes);
+    checkFull();
+  }
+
+  /** Whether even small work has to be refused. */
   public boolean isFull() {
     return isFull && checkFull();
   }
@@ -144,6 +176,58 @@ public final class SlabAllocator {
     isFull = value;
     return value;
   }
+
+  /** Whether the calling thread may allocate this many more bytes. */
+  public boolean hasRoom(long bytes) {
+    return (bytes <= SMALL_MAX && !isFull) || bytes <= availableBytes() - promisedToOthers();
+  }
+
+  /**
+   * Admits the next step of work that can still be abandoned, such as an element of a new value.
+   *
+   * @throws NoMemoryException unless there is {@linkplain #hasRoom room} for it
+   */
+  public void requireRoom(long bytes) {
+    if (!hasRoom(bytes)) {
+      throw NoMemoryException.forData(bytes);
+    }
+  }
+
+  /** Memory that other threads' large work leaves to one thread, until that thread closes it. */
+  public interface Promise extends AutoCloseable {
+    Promise NONE = () -> {};
+
+    @Override
+    void close();
+  }
+
+  /**
+   * Admits work that is about to allocate this many bytes on the calling thread.
+   *
+   * @throws NoMemoryException when it is large, and there is no {@linkplain #hasRoom room} for it
+   */
+  public Promise promise(long bytes) {
+    if (bytes <= SMALL_MAX) {
+      return Promise.NONE;
+    }
+    Thread thread = Thread.currentThread();
+    Long outer = promises.get(thread);
+    synchronized (promises) {
+      requireRoom(bytes);
+      promises.merge(thread, bytes, Math::max);
+    }
+    return () -> promises.compute(thread, (any, own) -> outer);
+  }
+
+  private long promisedToOthers() {
+    long sum = 0;
+    for (Map.Entry<Thread, Long> promise : promises.entrySet()) {
+      sum += promise.getKey() == Thread.currentThread() ? 0 : promise.getValue();
+    }
+    return sum;
+  }
+
+  // ---- accounting
 
   /** Returns the bytes wasted at the end of G1 regions by large on-heap spans. */
   public long paddingBytes() {
@@ -174,14 +258,36 @@ public final class SlabAllocator {
     objectBytes.addAndGet(delta);
   }
 
+  // ---- allocation
+
+  /**
+   * Returns a span with undefined content, even beyond the limit.
+   *
+   * @throws OutOfMemoryError when the system has no memory
+   */
+  public Span allocate(int length) {
+    Span span = allocate(length, Long.MIN_VALUE);
+    if (span == null) {
+      throw new OutOfMemoryError("the system has no " + length + " bytes for a slab");
+    }
+    return span;
+  }
+
   /** A span with undefined content; null when the limit or the system does not allow it. */
   public @Nullable Span tryAllocate(int length) {
+    return allocate(length, promisedToOthers());
+  }
+
+  private @Nullable Span allocate(int length, long leftMin) {
     if (length > SPAN_MAX) {
       return null;
     }
     int taken = takenBy(length);
     long left = limit.getAsLong() - activeBytes.addAndGet(taken);
-    Span span = left < 0 ? null : pages == null ? onHeap(length) : inSlab(pages, length, left);
+    Span span =
+        left < leftMin
+            ? null
+            : pages == null ? onHeap(length) : inSlab(pages, length, Math.max(0, left));
     if (span == null) {
       activeBytes.addAndGet(-taken);
     } else {

@@ -14,7 +14,7 @@ public final class Span {
   /** The category that a span's memory is accounted to. */
   public enum Use {
     DATA,
-    /** A large argument of a request. */
+    /** A large argument of a request, or a part of a log record. */
     ARGUMENT,
     /** A value that has been deleted, and that replies still refer to. */
     RETAINED

@@ -248,22 +248,23 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   public void take(byte[] a, int off, int len, Inserts inserts, long offset) {
     synchronized (this) {
       beginRecord(len + inserts.length(), offset);
-      inserts.forEachPiece(a, off, off + len, this::add);
+      inserts.forEachPiece(a, off, off + len, (piece, span) -> add(piece, span, offset));
     }
     onBytes.run();
   }
 
   /**
-   * Appends bytes to the backlog. The part of a large argument that exceeds the backlog size is
+   * Appends bytes to the backlog. The part of a long record that exceeds the backlog size is
    * referenced rather than copied, because it is kept only until the replicas have read it.
    */
-  private synchronized void add(ByteBuffer piece, @Nullable Span span) {
+  private synchronized void add(ByteBuffer piece, @Nullable Span span, long recordEnd) {
     while (piece.hasRemaining()) {
       int at = (int) (end % BLOCK);
       int n = Math.min(piece.remaining(), BLOCK - at);
       if (span != null
           && at == 0
-          && piece.remaining() - BLOCK >= Math.max(size, margin())
+          && n == BLOCK
+          && recordEnd - end - BLOCK >= Math.max(size, margin())
           && !isClosed) {
         addBlock(new Block(piece.slice(piece.position(), BLOCK), span.retain()));
         sharedBlocks++;

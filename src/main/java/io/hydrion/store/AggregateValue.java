@@ -1,7 +1,6 @@
 package io.hydrion.store;
 
 import io.hydrion.config.Settings;
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragCursor;
 import io.hydrion.store.object.Value;
@@ -129,12 +128,8 @@ public abstract class AggregateValue implements Value {
    * Copies all elements of this value, which must have the LINKED encoding.
    *
    * @param to a value under construction
-   * @throws NoMemoryException when there is no memory; everything copied has been freed then
    */
   public abstract void copyTo(OverflowBlocks to);
-
-  /** Frees what {@link #copyTo} has built. */
-  public abstract void freeBuilt(OverflowBlocks built);
 
   protected boolean isLinked() {
     return keyEntry.exists() && keyEntry.isLinked();
@@ -153,8 +148,6 @@ public abstract class AggregateValue implements Value {
   /**
    * Converts a packed or missing record to the LINKED encoding, pointing it at fully built overflow
    * blocks.
-   *
-   * @throws NoMemoryException if there is no memory; the caller must then free the blocks
    */
   protected void link(OverflowBlocks built) {
     resize(Encoding.LINKED, rootBytes());
@@ -169,18 +162,15 @@ public abstract class AggregateValue implements Value {
 
   /**
    * Moves a value that has grown large into its own arena, or moves one that has shrunk back into
-   * the shared arena.
+   * the shared arena, if there is room for a copy.
    */
   protected void settle() {
-    if (overflow.isOwn()
-        ? overflow.bytes() < OverflowBlocks.OWN_UNTIL
-        : overflow.bytes() > OverflowBlocks.OWN_FROM) {
-      try {
-        moveParts();
-      } catch (NoMemoryException full) {
-        // There is no memory to move the value to another arena. The move is optional, so leave the
-        // value where it is.
-      }
+    boolean isMisplaced =
+        overflow.isOwn()
+            ? overflow.bytes() < OverflowBlocks.OWN_UNTIL
+            : overflow.bytes() > OverflowBlocks.OWN_FROM;
+    if (isMisplaced && overflow.slabs().hasRoom(overflow.bytes())) {
+      moveParts();
     }
   }
 

@@ -296,11 +296,7 @@ final class KeyIndex {
   }
 
   private void shrink(int slot, int log) {
-    try {
-      resize(slot, log);
-    } catch (NoMemoryException e) {
-      // There is no memory for a smaller table, so keep the large one.
-    }
+    resize(slot, log);
   }
 
   /** Returns an element's position in its slot's hash table, or -1 if it is absent. */

@@ -266,6 +266,11 @@ public final class NamedStore implements EvictionPolicy.Store {
             || (isTiered() && !canHold(neededDisk() / 2)));
   }
 
+  /** Whether the store may be {@linkplain #isOverrun overrun} with this many more bytes. */
+  public boolean isOverrunBy(long bytes) {
+    return isLimited() && !canHold(((isTiered() ? neededDisk() : memory()) + bytes) / 2);
+  }
+
   /** Whether the store uses more than twice its memory limit and cannot reclaim any memory. */
   public boolean isStalled() {
     return isLimited() && memory() / 2 > options().maxmemory() && refusal() != null;

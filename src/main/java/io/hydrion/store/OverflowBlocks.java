@@ -1,6 +1,6 @@
 package io.hydrion.store;
 
-import io.hydrion.memory.NoMemoryException;
+import io.hydrion.memory.SlabAllocator;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragCursor;
 import io.hydrion.util.Blocks;
@@ -126,17 +126,17 @@ public final class OverflowBlocks {
     return address;
   }
 
-  /**
-   * Returns the address of a block of at least this many bytes.
-   *
-   * @throws NoMemoryException when there is no memory for it; nothing has changed then
-   */
+  /** Returns the address of a block of at least this many bytes. */
   public int allocate(int bytes) {
     int address = arena.allocate(bytes);
     if (!isOwn()) {
       putInt(BYTES, getInt(BYTES) + Arena.blockBytes(bytes));
     }
     return address;
+  }
+
+  public SlabAllocator slabs() {
+    return arena.slabs();
   }
 
   /** Frees a block that was allocated for this many bytes. */

@@ -3,6 +3,7 @@ package io.hydrion.store;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.memory.NoMemoryException;
+import io.hydrion.memory.SlabAllocator;
 import io.hydrion.memory.Span;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DedicatedArenas;
@@ -691,35 +692,11 @@ public final class Partition {
       }
       return;
     }
-    int address;
-    try {
-      address = allocateFor(entry, expireAt, fieldsExpireAt, bytes);
-    } catch (NoMemoryException full) {
-      if (!keep || !shrinkInPlace(entry, layout, n, flags)) {
-        throw full;
-      }
-      return;
-    }
+    int address = allocateFor(entry, layout, expireAt, fieldsExpireAt, bytes);
     if (releases) {
       releaseOverflow(entry);
     }
     replace(entry, layout, n, expireAt, fieldsExpireAt, address, oldBytes, keep);
-  }
-
-  /**
-   * Shrinks a value in place, so that elements can be removed even when memory is exhausted.
-   * Returns false if the requested change is more than a shrink.
-   */
-  private boolean shrinkInPlace(Entry entry, int typeAndEncoding, int n, int flags) {
-    if (n >= entry.valueLength || (entry.flags() | Entry.WIDE) != (flags | Entry.WIDE)) {
-      return false;
-    }
-    int oldBytes = entry.recordBytes();
-    int bytes = Entry.recordBytes(entry.flags(), entry.keyLength, n);
-    arena.wipe(entry.address, bytes, oldBytes);
-    arena.shrink(entry.address, oldBytes, bytes);
-    entry.reshape(typeAndEncoding, n);
-    return true;
   }
 
   private void insert(
@@ -730,7 +707,7 @@ public final class Partition {
       long fieldsExpireAt,
       int access,
       int bytes) {
-    int address = allocateFor(entry, expireAt, fieldsExpireAt, bytes);
+    int address = allocateFor(entry, typeAndEncoding, expireAt, fieldsExpireAt, bytes);
     long element = KeyIndex.element(entry.hash, address);
     try {
       entry.position = keys.insert(entry.slot & slotMask, element);
@@ -754,10 +731,15 @@ public final class Partition {
    * Allocates a block for a key's record, and adds the key to the expiry indexes if it or its hash
    * fields expire.
    */
-  private int allocateFor(Entry entry, long expireAt, long fieldsExpireAt, int bytes) {
+  private int allocateFor(Entry entry, int layout, long expireAt, long fieldsExpireAt, int bytes) {
     int address = offered == null ? 0 : adoptOffered(offered, bytes);
     if (address == 0) {
-      address = arena.allocate(bytes);
+      // A client chooses the length of a string, and nothing has changed before it is allocated.
+      boolean isTried = bytes > SlabAllocator.SMALL_MAX && (layout & 0xf) == ValueType.STRING.id();
+      address = isTried ? arena.tryAllocate(bytes) : arena.allocate(bytes);
+    }
+    if (address == 0) {
+      throw NoMemoryException.forData(bytes);
     }
     if (expireAt == NEVER && fieldsExpireAt == NEVER) {
       return address;

@@ -1,6 +1,5 @@
 package io.hydrion.store;
 
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
@@ -53,23 +52,10 @@ public final class PartitionCopier {
         value.overflow.isOwn() ? partition.newArena() : partition.arena(),
         value.rootBytes());
     value.copyTo(built);
-    try {
-      int n = value.rootBytes();
-      long fieldsAt = from.fieldsExpireAt();
-      partition.store(
-          to,
-          from.type(),
-          Encoding.LINKED,
-          n,
-          from.expireAt(),
-          fieldsAt,
-          access,
-          false,
-          Bytes.EMPTY);
-    } catch (NoMemoryException full) {
-      value.freeBuilt(built);
-      throw full;
-    }
+    int n = value.rootBytes();
+    long fieldsAt = from.fieldsExpireAt();
+    partition.store(
+        to, from.type(), Encoding.LINKED, n, from.expireAt(), fieldsAt, access, false, Bytes.EMPTY);
     putRoot(to, built.root(), built.isOwn() ? built.arena() : null);
     to.setAccess(access);
     partition.setRequiresRedis88(to, from.requiresRedis88());

@@ -3,7 +3,6 @@ package io.hydrion.command.array;
 import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 
-import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
@@ -183,32 +182,17 @@ public final class ArrayCommands {
     }
     Entry entry = request.writeKey(1);
     ArrayValue array = request.values().array(entry);
-    MemoryCheck.forArguments(request);
     long added = 0;
-    int done = 0;
-    try {
-      for (; done < n; done++) {
-        added += put(request, array, index + done, done + 3) ? 1 : 0;
-      }
-    } finally {
-      signalSet(request, entry, array, "arset", done);
+    for (int i = 0; i < n; i++) {
+      added += put(request, array, index + i, i + 3) ? 1 : 0;
     }
+    request.db().signals().changedElements(entry, array, "arset", n);
     out.integer(added);
   }
 
   /** Stores argument {@code i} at an array index. Returns true if the index was empty. */
   static boolean put(Request request, ArrayValue array, long index, int i) {
     return array.put(index, request.buffer(i), request.offset(i), request.length(i));
-  }
-
-  /**
-   * Signals a key change for the array elements that a command has set so far. They are kept and
-   * propagated even if memory runs out before the rest are set.
-   */
-  static void signalSet(Request request, Entry entry, ArrayValue array, String event, int done) {
-    if (done > 0) {
-      request.db().signals().changedElements(entry, array, event, done);
-    }
   }
 
   private static void setMany(Request request, RespWriter out) {
@@ -218,17 +202,11 @@ public final class ArrayCommands {
     ArrayIndex.checkAll(request, 2, 2);
     Entry entry = request.writeKey(1);
     ArrayValue array = request.values().array(entry);
-    MemoryCheck.forArguments(request);
     long added = 0;
-    int done = 0;
-    try {
-      for (int i = 2; i < request.argc(); i += 2) {
-        added += put(request, array, ArrayIndex.get(request, i), i + 1) ? 1 : 0;
-        done++;
-      }
-    } finally {
-      signalSet(request, entry, array, "armset", done);
+    for (int i = 2; i < request.argc(); i += 2) {
+      added += put(request, array, ArrayIndex.get(request, i), i + 1) ? 1 : 0;
     }
+    request.db().signals().changedElements(entry, array, "armset", request.argc() / 2 - 1);
     out.integer(added);
   }
 
@@ -245,19 +223,15 @@ public final class ArrayCommands {
     Entry entry = request.writeKey(1);
     ArrayValue array = request.values().array(entry);
     long before = array.size();
-    long removed;
-    try {
-      for (int i = 2; i < request.argc(); i += areRanges ? 2 : 1) {
-        long from = ArrayIndex.get(request, i);
-        long to = areRanges ? ArrayIndex.get(request, i + 1) : from;
-        boolean forward = Long.compareUnsigned(from, to) <= 0;
-        array.remove(forward ? from : to, forward ? to : from);
-      }
-    } finally { // a block that shrinks needs memory, so the removal may fail half-way
-      removed = before - array.size();
-      if (removed > 0) {
-        request.db().signals().changedElements(entry, array, event, removed);
-      }
+    for (int i = 2; i < request.argc(); i += areRanges ? 2 : 1) {
+      long from = ArrayIndex.get(request, i);
+      long to = areRanges ? ArrayIndex.get(request, i + 1) : from;
+      boolean forward = Long.compareUnsigned(from, to) <= 0;
+      array.remove(forward ? from : to, forward ? to : from);
+    }
+    long removed = before - array.size();
+    if (removed > 0) {
+      request.db().signals().changedElements(entry, array, event, removed);
     }
     out.integer(removed);
   }

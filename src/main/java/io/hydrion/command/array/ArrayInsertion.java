@@ -3,7 +3,6 @@ package io.hydrion.command.array;
 import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 
-import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
@@ -84,16 +83,11 @@ public final class ArrayInsertion {
     if (Long.compareUnsigned(first, -1 - n) > 0) {
       throw new CommandError(OVERFLOW);
     }
-    MemoryCheck.forArguments(request);
-    int done = 0;
-    try {
-      for (; done < n; done++) {
-        ArrayCommands.put(request, array, first + done, done + 2);
-        array.setNextIndex(first + done + 1);
-      }
-    } finally {
-      ArrayCommands.signalSet(request, entry, array, "arinsert", done);
+    for (int i = 0; i < n; i++) {
+      ArrayCommands.put(request, array, first + i, i + 2);
     }
+    array.setNextIndex(first + n);
+    request.db().signals().changedElements(entry, array, "arinsert", n);
     out.unsigned(first + n - 1);
   }
 
@@ -106,33 +100,25 @@ public final class ArrayInsertion {
     }
     Entry entry = request.writeKey(1);
     ArrayValue array = request.values().array(entry);
-    MemoryCheck.forArguments(request);
-    int done = resize(request.db(), entry, array, size) ? 1 : 0;
+    resize(request.db(), entry, array, size);
     long index = 0;
-    try {
-      for (int i = 3; i < request.argc(); i++) {
-        index = Long.remainderUnsigned(array.nextIndex(), size);
-        ArrayCommands.put(request, array, index, i);
-        array.setNextIndex(index + 1);
-        done = i - 2;
-      }
-    } finally {
-      ArrayCommands.signalSet(request, entry, array, "arring", done);
+    for (int i = 3; i < request.argc(); i++) {
+      index = Long.remainderUnsigned(array.nextIndex(), size);
+      ArrayCommands.put(request, array, index, i);
+      array.setNextIndex(index + 1);
     }
+    request.db().signals().changedElements(entry, array, "arring", request.argc() - 3);
     out.integer(index);
   }
 
-  /**
-   * Adapts an array to a new ring size, so that it keeps the latest elements, and in order; false
-   * when there is nothing to do.
-   */
-  private static boolean resize(Database db, Entry entry, ArrayValue array, long size) {
+  /** Adapts an array to a new ring size, so that it keeps the latest elements, and in order. */
+  private static void resize(Database db, Entry entry, ArrayValue array, long size) {
     long span = array.span();
     long next = array.nextIndex();
     boolean shrinks = Long.compareUnsigned(size, span) < 0;
     boolean hasWrapped = size != span && next != 0 && Long.compareUnsigned(next, span) < 0;
     if (span == 0 || !(shrinks || hasWrapped)) {
-      return false;
+      return;
     }
     long newest = next == 0 ? span - 1 : Long.remainderUnsigned(next - 1, span);
     long oldest = newest;
@@ -144,7 +130,7 @@ public final class ArrayInsertion {
     if (kept == 0) {
       array.remove(0, -1);
       array.setNextIndex(0);
-      return true;
+      return;
     }
     ValueDraft draft = db.values().draft();
     ArrayValue ring = draft.array();
@@ -153,13 +139,13 @@ public final class ArrayInsertion {
       from = after(from, span);
       boolean isThere = array.find(from);
       assert isThere;
+      draft.requireRoom(array.length());
       ring.put(to, array.bytes(), array.offset(), array.length());
     }
     ring.setNextIndex(kept);
     db.storeDraft(entry, draft, entry.expireAt());
     // Reopen the reusable ArrayValue, so that it refers to the newly stored array.
     db.values().array(entry);
-    return true;
   }
 
   private static long before(long index, long span) {

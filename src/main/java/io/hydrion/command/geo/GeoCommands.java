@@ -3,7 +3,6 @@ package io.hydrion.command.geo;
 import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 
-import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
@@ -165,30 +164,26 @@ public final class GeoCommands {
     Entry entry = request.key(1);
     boolean isThere = request.db().write(entry);
     SortedSetValue set = request.values().sortedSet(entry);
-    MemoryCheck.forArguments(request);
     int added = 0;
     int moved = 0;
-    try {
-      for (int i = 0; i < scores.length; i++) {
-        int argument = first + 3 * i + 2;
-        int off = request.offset(argument);
-        int len = request.length(argument);
-        if (!set.find(request.buffer(argument), off, len)) {
-          if (!onlyThere) {
-            set.insert(request.buffer(argument), off, len, scores[i]);
-            added++;
-          }
-        } else if (!onlyNew && set.score() != scores[i]) {
-          set.change(request.buffer(argument), off, len, scores[i]);
-          moved++;
+    for (int i = 0; i < scores.length; i++) {
+      int argument = first + 3 * i + 2;
+      int off = request.offset(argument);
+      int len = request.length(argument);
+      if (!set.find(request.buffer(argument), off, len)) {
+        if (!onlyThere) {
+          set.insert(request.buffer(argument), off, len, scores[i]);
+          added++;
         }
+      } else if (!onlyNew && set.score() != scores[i]) {
+        set.change(request.buffer(argument), off, len, scores[i]);
+        moved++;
       }
-    } finally { // record the members already set, even if memory runs out
-      if (added + moved > 0) {
-        request.db().signals().changedElements(entry, set, "zadd", added + moved);
-        if (!isThere) {
-          request.db().signals().ready(entry);
-        }
+    }
+    if (added + moved > 0) {
+      request.db().signals().changedElements(entry, set, "zadd", added + moved);
+      if (!isThere) {
+        request.db().signals().ready(entry);
       }
     }
     if (added + moved > 0 && request.propagation().isLogged()) {

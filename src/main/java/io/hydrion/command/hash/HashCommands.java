@@ -372,16 +372,11 @@ public final class HashCommands {
     Entry entry = request.writeKey(1);
     HashValue hash = request.values().hash(entry);
     int added = 0;
-    int written = 0;
-    try {
-      for (int i = 2; i < request.argc(); i += 2) {
-        added += put(request, hash, i, i + 1, Partition.NEVER) ? 1 : 0;
-        request.db().signals().changesField(i);
-        written++;
-      }
-    } finally { // record the fields already set, even if memory runs out
-      request.db().signals().changedFields(entry, hash, written, "hset", null);
+    for (int i = 2; i < request.argc(); i += 2) {
+      added += put(request, hash, i, i + 1, Partition.NEVER) ? 1 : 0;
+      request.db().signals().changesField(i);
     }
+    request.db().signals().changedFields(entry, hash, request.argc() / 2 - 1, "hset", null);
     return added;
   }
 

@@ -147,22 +147,19 @@ public final class HashExpiryCommands {
     }
     ChangedFields updated = new ChangedFields(request);
     int deleted = 0;
-    try {
-      for (int i = first; i < request.argc(); i++) {
-        int result = setExpiry(request, hash, i, at, condition);
-        if (result == DONE) {
-          updated.add(i);
-        }
-        deleted += result == DELETED ? 1 : 0;
-        out.integer(result);
+    for (int i = first; i < request.argc(); i++) {
+      int result = setExpiry(request, hash, i, at, condition);
+      if (result == DONE) {
+        updated.add(i);
       }
-    } finally { // record the fields already changed, even if memory runs out
-      String event = deleted > 0 ? "hdel" : "hexpire";
-      request.db().signals().changedFields(entry, hash, updated.count + deleted, event, null);
-      if (updated.count > 0) {
-        Effects effect = updated.effect("HPEXPIREAT", from - 1).number(at);
-        updated.name(effect.arguments(request, 3, from));
-      }
+      deleted += result == DELETED ? 1 : 0;
+      out.integer(result);
+    }
+    String event = deleted > 0 ? "hdel" : "hexpire";
+    request.db().signals().changedFields(entry, hash, updated.count + deleted, event, null);
+    if (updated.count > 0) {
+      Effects effect = updated.effect("HPEXPIREAT", from - 1).number(at);
+      updated.name(effect.arguments(request, 3, from));
     }
   }
 
@@ -283,23 +280,20 @@ public final class HashExpiryCommands {
       return;
     }
     ChangedFields persisted = new ChangedFields(request);
-    try {
-      for (int i = first; i < request.argc(); i++) {
-        if (!isLive(request, hash, i)) {
-          out.integer(FIELD_MISSING);
-        } else if (hash.expireAt() == Partition.NEVER) {
-          out.integer(NO_EXPIRY);
-        } else {
-          hash.setExpiry(request.buffer(i), request.offset(i), request.length(i), Partition.NEVER);
-          persisted.add(i);
-          out.integer(DONE);
-        }
+    for (int i = first; i < request.argc(); i++) {
+      if (!isLive(request, hash, i)) {
+        out.integer(FIELD_MISSING);
+      } else if (hash.expireAt() == Partition.NEVER) {
+        out.integer(NO_EXPIRY);
+      } else {
+        hash.setExpiry(request.buffer(i), request.offset(i), request.length(i), Partition.NEVER);
+        persisted.add(i);
+        out.integer(DONE);
       }
-    } finally { // record the fields already changed, even if memory runs out
-      request.db().signals().changedFields(entry, hash, persisted.count, "hpersist", null);
-      if (persisted.count > 0) {
-        persisted.name(persisted.effect("HPERSIST", 1));
-      }
+    }
+    request.db().signals().changedFields(entry, hash, persisted.count, "hpersist", null);
+    if (persisted.count > 0) {
+      persisted.name(persisted.effect("HPERSIST", 1));
     }
   }
 
@@ -370,30 +364,27 @@ public final class HashExpiryCommands {
     }
     ChangedFields updated = new ChangedFields(request);
     int deleted = 0;
-    try {
-      for (int i = first; i < request.argc(); i++) {
-        if (!HashCommands.replyValue(request, out, hash, i)) {
-          continue;
-        }
-        if (unit != null) {
-          boolean stays = setExpiry(request, hash, i, at, FieldOptions.Condition.NONE) == DONE;
-          if (stays) {
-            updated.add(i);
-          }
-          deleted += stays ? 0 : 1;
-        } else if (persists && hash.expireAt() != Partition.NEVER) {
-          hash.setExpiry(request.buffer(i), request.offset(i), request.length(i), Partition.NEVER);
+    for (int i = first; i < request.argc(); i++) {
+      if (!HashCommands.replyValue(request, out, hash, i)) {
+        continue;
+      }
+      if (unit != null) {
+        boolean stays = setExpiry(request, hash, i, at, FieldOptions.Condition.NONE) == DONE;
+        if (stays) {
           updated.add(i);
         }
+        deleted += stays ? 0 : 1;
+      } else if (persists && hash.expireAt() != Partition.NEVER) {
+        hash.setExpiry(request.buffer(i), request.offset(i), request.length(i), Partition.NEVER);
+        updated.add(i);
       }
-    } finally { // record the fields already changed, even if memory runs out
-      String event = deleted > 0 ? "hdel" : persists ? "hpersist" : "hexpire";
-      request.db().signals().changedFields(entry, hash, updated.count + deleted, event, null);
-      if (updated.count > 0) {
-        Effects effect =
-            persists ? updated.effect("HPERSIST", 1) : updated.effect("HPEXPIREAT", 2).number(at);
-        updated.name(effect);
-      }
+    }
+    String event = deleted > 0 ? "hdel" : persists ? "hpersist" : "hexpire";
+    request.db().signals().changedFields(entry, hash, updated.count + deleted, event, null);
+    if (updated.count > 0) {
+      Effects effect =
+          persists ? updated.effect("HPERSIST", 1) : updated.effect("HPEXPIREAT", 2).number(at);
+      updated.name(effect);
     }
   }
 
@@ -425,21 +416,18 @@ public final class HashExpiryCommands {
     boolean deletes = request.isPast(options.at);
     String also = deletes ? "hdel" : options.at != Partition.NEVER ? "hexpire" : null;
     int written = 0;
-    try {
-      for (int i = options.first; i < request.argc(); i += 2) {
-        if (deletes) {
-          hash.remove(request.buffer(i), request.offset(i), request.length(i));
-          propagateDeletion(request, i);
-        } else {
-          boolean keeps = options.keeps && HashCommands.findLive(request, hash, i);
-          HashCommands.put(request, hash, i, i + 1, keeps ? hash.expireAt() : options.at);
-          request.db().signals().changesField(i);
-        }
-        written++;
+    for (int i = options.first; i < request.argc(); i += 2) {
+      if (deletes) {
+        hash.remove(request.buffer(i), request.offset(i), request.length(i));
+        propagateDeletion(request, i);
+      } else {
+        boolean keeps = options.keeps && HashCommands.findLive(request, hash, i);
+        HashCommands.put(request, hash, i, i + 1, keeps ? hash.expireAt() : options.at);
+        request.db().signals().changesField(i);
       }
-    } finally { // record the fields already set, even if memory runs out
-      request.db().signals().changedFields(entry, hash, written, "hset", also);
+      written++;
     }
+    request.db().signals().changedFields(entry, hash, written, "hset", also);
     if (!deletes) {
       options.logTo(request, isRecreated);
       if (isRecreated && entry.isBlessed()) {

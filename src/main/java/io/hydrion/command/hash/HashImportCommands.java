@@ -11,7 +11,6 @@ import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.session.Fieldsets;
 import io.hydrion.execution.session.Fieldsets.Field;
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandTrait;
@@ -133,9 +132,7 @@ public final class HashImportCommands {
     }
     request.db().requireFit(bytes);
     MemoryCheck.forValue(request, bytes);
-    if (!request.worker().effects().tryReserve(bytes + 2L * request.length(2))) {
-      throw NoMemoryException.forWork(bytes);
-    }
+    request.worker().effects().requireRoom(2 * bytes + 2L * request.length(2));
   }
 
   /** Logs the hash with its field names, since a replica does not have the client's fieldsets. */

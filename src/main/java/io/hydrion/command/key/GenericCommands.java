@@ -11,7 +11,6 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
@@ -45,6 +44,7 @@ public final class GenericCommands {
               .complexity("O(N), N = elements of the value; O(1) for a string")
               .summary("Copies a value to another key.")
               .event("copy_to")
+              .allocates(call -> call.memory().bytesOf(1))
               .run(GenericCommands::copy),
           row("DEL", -2, "generic", "1.0.0", WRITE, "key [key ...]")
               .keys(1, -1, 1, "RM DELETE")
@@ -188,10 +188,7 @@ public final class GenericCommands {
       return null;
     }
     RdbOutput payload = DumpCommands.payload(request, source);
-    long bytes = (long) payload.size() + request.length(2);
-    if (!effects.tryReserve(bytes)) {
-      throw NoMemoryException.forWork(bytes);
-    }
+    effects.requireRoom((long) payload.size() + request.length(2));
     return payload;
   }
 

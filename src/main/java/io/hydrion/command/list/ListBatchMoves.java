@@ -9,7 +9,6 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -137,18 +136,11 @@ public final class ListBatchMoves {
       return;
     }
     Entry target = request.otherKey(2);
-    boolean isThere = db.write(target);
+    db.write(target);
     Database.require(target, ValueType.LIST);
     List<byte[]> moved = elements(again(source), n);
     ListValue to = db.values().otherList(target);
-    try {
-      push(to, moved);
-    } catch (NoMemoryException full) {
-      if (!isThere && target.exists()) {
-        db.partition(target).delete(target);
-      }
-      throw full;
-    }
+    push(to, moved);
     db.signals().signalChange(target, KeyspaceEvents.LIST, toFront ? "lpush" : "rpush");
     db.signals().ready(target);
     ListValue left = again(source);
@@ -188,17 +180,9 @@ public final class ListBatchMoves {
     return elements;
   }
 
-  /** Adds all elements, or none when there is no memory. */
   private void push(ListValue to, List<byte[]> elements) {
-    int pushed = 0;
-    try {
-      for (byte[] element : toFront ? elements.reversed() : elements) {
-        to.push(ByteBuffer.wrap(element), 0, element.length, toFront);
-        pushed++;
-      }
-    } catch (NoMemoryException full) {
-      to.trim(pushed, toFront);
-      throw full;
+    for (byte[] element : toFront ? elements.reversed() : elements) {
+      to.push(ByteBuffer.wrap(element), 0, element.length, toFront);
     }
   }
 

@@ -5,7 +5,6 @@ import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -315,30 +314,12 @@ public final class ListCommands {
     }
     ListValue list = request.values().list(entry);
     int last = request.argc() - 1;
-    int i = 2;
-    try {
-      for (; i <= last; i++) {
-        list.push(request.buffer(i), request.offset(i), request.length(i), front);
-      }
-    } catch (NoMemoryException full) {
-      rollBack(request, entry, list, i - 2, front);
-      throw full;
+    for (int i = 2; i <= last; i++) {
+      list.push(request.buffer(i), request.offset(i), request.length(i), front);
     }
     request.db().signals().changedElements(entry, list, request.command().event(), last - 1);
     request.db().signals().ready(entry);
     out.integer(list.size());
-  }
-
-  /** Undoes a push that ran out of memory half-way. */
-  private static void rollBack(
-      Request request, Entry entry, ListValue list, int pushed, boolean front) {
-    for (int i = 0; i < pushed; i++) {
-      list.pop(front);
-    }
-    if (entry.exists() && list.isEmpty()) {
-      // Delete silently: a rolled-back push is not propagated.
-      request.db().partition(entry).delete(entry);
-    }
   }
 
   private static void lrange(Request request, RespWriter out) {

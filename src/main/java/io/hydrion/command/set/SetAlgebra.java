@@ -110,9 +110,7 @@ public final class SetAlgebra {
     if (sets.size() == 1) {
       SetCommands.replyAll(sets.getFirst(), out);
     } else if (isBuilt(operation, sets)) {
-      SetValue result = request.values().draft().set();
-      build(operation, sets, result);
-      SetCommands.replyAll(result, out);
+      SetCommands.replyAll(build(operation, sets, request.values().draft()), out);
     } else {
       BulkList found = new BulkList(request);
       walk(operation, sets, found::add);
@@ -131,9 +129,7 @@ public final class SetAlgebra {
       return;
     }
     ValueDraft draft = request.values().draft();
-    SetValue result = draft.set();
-    build(operation, sets, result);
-    long size = result.size();
+    long size = build(operation, sets, draft).size();
     Entry destination = request.key(1);
     boolean isThere = request.db().write(destination);
     if (size > 0) {
@@ -192,9 +188,7 @@ public final class SetAlgebra {
   /** Counts the members in the result of a set operation. Counting may stop at the limit. */
   private static long count(Request request, Operation operation, List<SetValue> sets, long limit) {
     if (isBuilt(operation, sets)) {
-      SetValue result = request.values().draft().set();
-      build(operation, sets, result);
-      return result.size();
+      return build(operation, sets, request.values().draft()).size();
     }
     int walked = operation == Operation.UNION ? sets.size() : Math.min(1, sets.size());
     long[] counted = {0};
@@ -297,19 +291,22 @@ public final class SetAlgebra {
     return lookups > sets.stream().mapToLong(SetValue::size).sum();
   }
 
-  /** Computes a set operation into {@code result}, which must be empty. */
-  private static void build(Operation operation, List<SetValue> sets, SetValue result) {
+  /** Computes a set operation into an empty draft. */
+  private static SetValue build(Operation operation, List<SetValue> sets, ValueDraft draft) {
+    SetValue result = draft.set();
+    ElementVisitor addAbsent = draft.requiringRoom(result::addAbsent);
     if (operation == Operation.UNION && sets.size() > 1) {
-      sets.getFirst().forEach(result::addAbsent);
-      sets.stream().skip(1).forEach(set -> set.forEach(result::add));
+      sets.getFirst().forEach(addAbsent);
+      sets.stream().skip(1).forEach(set -> set.forEach(draft.requiringRoom(result::add)));
     } else if (isBuilt(operation, sets)) {
-      sets.getFirst().forEach(result::addAbsent);
+      sets.getFirst().forEach(addAbsent);
       for (int i = 1; i < sets.size() && !result.isEmpty(); i++) {
         sets.get(i).forEach(result::remove);
       }
     } else {
-      walk(operation, sets, result::addAbsent);
+      walk(operation, sets, addAbsent);
     }
+    return result;
   }
 
   /** Passes each member of the result to the visitor once. */

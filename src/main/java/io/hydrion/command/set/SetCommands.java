@@ -5,7 +5,6 @@ import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.ElementScan;
-import io.hydrion.command.MemoryCheck;
 import io.hydrion.command.RandomSelection;
 import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
@@ -121,23 +120,16 @@ public final class SetCommands {
 
   private SetCommands() {}
 
-  /**
-   * Implements SADD. If memory runs out partway, the members already added are kept and propagated.
-   */
   private static void add(Request request, RespWriter out) {
     Database db = request.db();
     Entry entry = request.writeKey(1);
     SetValue set = db.values().set(entry);
-    MemoryCheck.forArguments(request);
     long added = 0;
-    try {
-      for (int i = 2; i < request.argc(); i++) {
-        added += set.add(request.buffer(i), request.offset(i), request.length(i)) ? 1 : 0;
-      }
-    } finally {
-      if (added > 0) {
-        db.signals().changedElements(entry, set, "sadd", added);
-      }
+    for (int i = 2; i < request.argc(); i++) {
+      added += set.add(request.buffer(i), request.offset(i), request.length(i)) ? 1 : 0;
+    }
+    if (added > 0) {
+      db.signals().changedElements(entry, set, "sadd", added);
     }
     out.integer(added);
   }
@@ -170,10 +162,6 @@ public final class SetCommands {
     }
   }
 
-  /**
-   * Implements SMOVE. The member is added to the destination before it is removed from the source,
-   * so running out of memory cannot lose it.
-   */
   private static void move(Request request, RespWriter out) {
     Database db = request.db();
     Entry from = request.key(1);
@@ -276,10 +264,8 @@ public final class SetCommands {
         out.expect(
             (each < ESTIMATED_MIN ? sampledBytes(set, count) : each) * Math.min(count, size));
       }
-      if (isNamed
-          && each * count > WorkMemory.LARGE_BYTES
-          && !request.worker().effects().tryReserve(each * count)) {
-        throw NoMemoryException.forWork(each * count);
+      if (isNamed && each * count > WorkMemory.LARGE_BYTES) {
+        request.worker().effects().requireRoom(each * count);
       }
     }
     if (count == 0 || size == 0) {
@@ -289,7 +275,7 @@ public final class SetCommands {
       replyAll(set, out);
       request.db().signals().removedElements(entry, set, "spop");
       request.propagation().deletionEffect(1, request.settings().get(LAZYFREE_LAZY_SERVER_DEL));
-    } else if ((size - count) * KEPT_PART > count) {
+    } else if ((size - count) * KEPT_PART > count || request.keyspace().slabs().isFull()) {
       out.set(count);
       for (long i = 0; i < count; i++) {
         popOne(request, set, i, count, out);
@@ -326,14 +312,10 @@ public final class SetCommands {
     set.forEach(
         (a, at, n) -> {
           if (!keeping.takesNext()) {
+            draft.requireRoom(n);
             kept.addAbsent(a, at, n);
           }
         });
-    if (request.keyspace().slabs().isFull()) {
-      throw NoMemoryException.forData(0);
-      // Record the removals only after the memory check, because once recorded they are propagated
-      // even if SPOP fails.
-    }
     out.set(count);
     long[] taken = {0};
     RandomSelection taking = new RandomSelection(count, size, new SplittableRandom(seed));
@@ -344,12 +326,7 @@ public final class SetCommands {
             propagateRemoval(request, taken[0]++, count, a, at, n);
           }
         });
-    try {
-      request.db().storeDraft(entry, draft, entry.expireAt());
-    } catch (NoMemoryException e) { // another thread has used up the free memory since the check
-      request.worker().effects().retract();
-      throw e;
-    }
+    request.db().storeDraft(entry, draft, entry.expireAt());
     request.db().signals().changedElements(entry, request.values().set(entry), "spop", count);
   }
 
@@ -428,19 +405,15 @@ public final class SetCommands {
         });
   }
 
-  /** Implements SREM. Members already removed are propagated even if the command fails partway. */
   private static void remove(Request request, RespWriter out) {
     Entry entry = request.writeKey(1);
     SetValue set = request.values().set(entry);
     long removed = 0;
-    try {
-      for (int i = 2; i < request.argc() && !set.isEmpty(); i++) {
-        removed += set.remove(request.buffer(i), request.offset(i), request.length(i)) ? 1 : 0;
-      }
-    } finally {
-      if (removed > 0) {
-        request.db().signals().changedElements(entry, set, "srem", removed);
-      }
+    for (int i = 2; i < request.argc() && !set.isEmpty(); i++) {
+      removed += set.remove(request.buffer(i), request.offset(i), request.length(i)) ? 1 : 0;
+    }
+    if (removed > 0) {
+      request.db().signals().changedElements(entry, set, "srem", removed);
     }
     out.integer(removed);
   }

@@ -216,7 +216,7 @@ public final class StreamIdempotencyCommands {
     if (found == 0 || request.isCopying()) {
       boolean isFirst = !producers.exists();
       producers.forget(ByteBuffer.wrap(producer), 0, producer.length, next.id());
-      producers.add(next, id.ms, id.seq, () -> {});
+      producers.add(next, id.ms, id.seq);
       if (isFirst && request.propagation().isLogged()) {
         StreamEffects.firstIdempotentId(request, next, id);
       }

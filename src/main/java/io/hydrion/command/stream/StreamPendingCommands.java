@@ -5,7 +5,6 @@ import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -147,20 +146,12 @@ public final class StreamPendingCommands {
       attempts--;
       next.ms = group.pendingMs();
       next.seq = group.pendingSeq();
-      LongArrayList into = null;
-      try {
-        into =
-            switch (claim.take(next.ms, next.seq, 0)) {
-              case TAKEN -> claimed;
-              case GONE -> gone;
-              case LEFT -> null;
-            };
-      } catch (NoMemoryException full) {
-        if (claimed.isEmpty() && gone.isEmpty()) {
-          throw full;
-        }
-        break; // out of memory; the returned cursor lets the client continue here
-      }
+      LongArrayList into =
+          switch (claim.take(next.ms, next.seq, 0)) {
+            case TAKEN -> claimed;
+            case GONE -> gone;
+            case LEFT -> null;
+          };
       if (into != null) {
         into.add(next.ms);
         into.add(next.seq);
@@ -205,15 +196,8 @@ public final class StreamPendingCommands {
     claim.begin();
     IntArrayList claimed = new IntArrayList();
     for (int i = 5; i < end; i++) {
-      try {
-        if (id.isId(request, i) && claim.take(id.ms, id.seq, i) == StreamClaim.Outcome.TAKEN) {
-          claimed.add(i);
-        }
-      } catch (NoMemoryException full) {
-        if (claimed.isEmpty()) {
-          throw full;
-        }
-        break; // out of memory; reply with the entries claimed so far
+      if (id.isId(request, i) && claim.take(id.ms, id.seq, i) == StreamClaim.Outcome.TAKEN) {
+        claimed.add(i);
       }
     }
     claim.propagateRest();

@@ -7,7 +7,6 @@ import static java.util.Objects.requireNonNull;
 import io.hydrion.command.BlockingOptions;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -329,26 +328,19 @@ public final class StreamReadCommands {
     if (from == null) {
       n = limits == null || !hasNew ? most : fitting(stream, most);
     } else {
-      try {
-        int consumer = consumer(i, entry, from, isGiven);
-        if (isHistory) {
-          n = redeliver(i, stream, from, consumer, most);
-          if (n > 0) {
-            // Signal the key as modified, because reading pending entries increments their delivery
-            // counts.
-            request.db().signals().invalidate(entry);
-          }
-        } else if (isGiven) {
-          n -= claims == null ? 0 : claim(i, stream, from, consumer, claims);
-          hasNew &= n > 0 && (claims == null || hasEntries(stream));
-          n = hasNew ? deliver(i, stream, from, consumer, n) : 0;
-          request.db().signals().changedGroups(entry, "");
+      int consumer = consumer(i, entry, from, isGiven);
+      if (isHistory) {
+        n = redeliver(i, stream, from, consumer, most);
+        if (n > 0) {
+          // Signal the key as modified, because reading pending entries increments their delivery
+          // counts.
+          request.db().signals().invalidate(entry);
         }
-      } catch (NoMemoryException full) {
-        if (served == 0) {
-          throw full;
-        }
-        return; // out of memory, but entries already delivered must be returned
+      } else if (isGiven) {
+        n -= claims == null ? 0 : claim(i, stream, from, consumer, claims);
+        hasNew &= n > 0 && (claims == null || hasEntries(stream));
+        n = hasNew ? deliver(i, stream, from, consumer, n) : 0;
+        request.db().signals().changedGroups(entry, "");
       }
     }
     if (!isHistory && !isGiven) {
@@ -439,7 +431,7 @@ public final class StreamReadCommands {
   private long claim(
       int i, StreamValue stream, ConsumerGroup from, int consumer, LongArrayList claims) {
     int end = 0;
-    for (; end < claims.size() && (end == 0 || reserveForLog()); end += CLAIM) {
+    for (; end < claims.size() && (end == 0 || hasRoom()); end += CLAIM) {
       long ms = claims.getLong(end);
       long seq = claims.getLong(end + 1);
       boolean isThere = stream.cursor().find(ms, seq) && from.findPending(ms, seq);
@@ -449,14 +441,7 @@ public final class StreamReadCommands {
       }
       long times = from.deliveries();
       claims.set(end + 3, times);
-      try {
-        from.addPending(ms, seq, consumer, request.now(), ConsumerGroup.incrementDeliveries(times));
-      } catch (NoMemoryException full) {
-        if (end == 0) {
-          throw full;
-        }
-        break;
-      }
+      from.addPending(ms, seq, consumer, request.now(), ConsumerGroup.incrementDeliveries(times));
       StreamEffects.claim(request, keyAt(i), group, from, 0);
     }
     claims.size(end);
@@ -465,12 +450,10 @@ public final class StreamReadCommands {
     return end / CLAIM;
   }
 
-  /**
-   * Reserves memory to propagate one more delivery and the group's new last ID. Returns false if
-   * there is none.
-   */
-  private boolean reserveForLog() {
-    return request.worker().effects().tryReserve(2L * request.byteCount() + 256);
+  /** Whether there is memory for one more delivery. A read may return fewer entries than asked. */
+  private boolean hasRoom() {
+    return !request.keyspace().slabs().isFull()
+        && request.worker().effects().hasRoom(2L * request.byteCount() + 256);
   }
 
   /**
@@ -577,14 +560,7 @@ public final class StreamReadCommands {
       long ms = cursor.ms();
       long seq = cursor.seq();
       if (!noAck) {
-        try {
-          from.addPending(ms, seq, consumer, request.now(), 1);
-        } catch (NoMemoryException full) {
-          if (n == 0) {
-            throw full;
-          }
-          break;
-        }
+        from.addPending(ms, seq, consumer, request.now(), 1);
       }
       from.setEntriesRead(stream.entriesReadWith(from, ms, seq));
       from.setLastId(ms, seq);
@@ -592,7 +568,7 @@ public final class StreamReadCommands {
         StreamEffects.claim(request, keyAt(i), group, from, 0);
       }
       n++;
-    } while (n < most && reserveForLog() && cursor.next());
+    } while (n < most && hasRoom() && cursor.next());
     if (n == 0) {
       return 0;
     }

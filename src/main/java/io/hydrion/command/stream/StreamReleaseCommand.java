@@ -66,16 +66,13 @@ public final class StreamReleaseCommand {
     StreamId.checkIds(request, first, end);
     StreamId id = new StreamId();
     int released = 0;
-    try {
-      for (int i = first; i < end; i++) {
-        released += id.isId(request, i) && release(stream, group, id) ? 1 : 0;
-      }
-    } finally { // record the entries already released, even if memory runs out
-      if (released > 0) {
-        stream.rehome();
-        request.db().signals().changedGroups(entry, "");
-        request.db().signals().ready(entry);
-      }
+    for (int i = first; i < end; i++) {
+      released += id.isId(request, i) && release(stream, group, id) ? 1 : 0;
+    }
+    if (released > 0) {
+      stream.rehome();
+      request.db().signals().changedGroups(entry, "");
+      request.db().signals().ready(entry);
     }
     out.integer(released);
   }

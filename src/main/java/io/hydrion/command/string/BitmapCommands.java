@@ -50,6 +50,7 @@ public final class BitmapCommands {
               .complexity("O(1) per operation")
               .summary("Reads and changes integers of any bit width in a string.")
               .event("setbit")
+              .allocates(BitmapCommands::fieldBytes)
               .run(BitmapCommands::bitfield),
           row("BITFIELD_RO", -2, "bitmap", "6.0.0", READONLY | FAST)
               .syntax("key [GET encoding offset [GET encoding offset ...]]")
@@ -84,6 +85,7 @@ public final class BitmapCommands {
               .keys(1, 1, 1, "RW ACCESS UPDATE")
               .complexity("O(1)")
               .summary("Sets or clears the bit at an offset and returns its old value.")
+              .allocates(call -> call.memory().bytesToExtend(1, bitOffset(call, 2, 0) / 8))
               .run(BitmapCommands::setbit));
 
   private static final String BAD_OFFSET = "ERR bit offset is not an integer or out of range";
@@ -234,6 +236,16 @@ public final class BitmapCommands {
       return Kind.SET;
     }
     return request.is(i, "incrby") && rest >= 3 ? Kind.INCREMENT : null;
+  }
+
+  private static long fieldBytes(Request request) {
+    long last = 0;
+    for (int i = 2; i + 3 < request.argc(); i++) {
+      if (request.is(i, "set") || request.is(i, "incrby")) {
+        last = Math.max(last, parseOperation(request, i, Kind.SET, Overflow.WRAP).offset());
+      }
+    }
+    return request.memory().bytesToExtend(1, last / 8);
   }
 
   private static FieldOperation parseOperation(

@@ -3,7 +3,6 @@ package io.hydrion.command.string;
 import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 
-import io.hydrion.command.MemoryCheck;
 import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Effects;
@@ -148,7 +147,6 @@ public final class ConditionalCommands {
         }
       }
     }
-    MemoryCheck.forArguments(request);
     boolean keepsExpiry = (options & ExpireOptions.KEEP) != 0;
     for (int i = 2; i < end; i += 2) {
       Entry entry = request.key(i);

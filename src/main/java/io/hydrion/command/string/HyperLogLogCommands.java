@@ -7,7 +7,6 @@ import static io.hydrion.protocol.spec.CommandFlags.*;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Encoding;
@@ -94,31 +93,22 @@ public final class HyperLogLogCommands {
       requireHyperLogLog(entry);
       markEdited(request, entry);
     }
-    try {
-      for (int i = 2; i < request.argc(); i++) {
-        int added =
-            add(
-                request,
-                entry,
-                HyperLogLog.hash(request.buffer(i), request.offset(i), request.length(i)));
-        if (added == INVALID) {
-          throw new CommandError(CORRUPTED);
-        }
-        changes += added;
+    for (int i = 2; i < request.argc(); i++) {
+      int added =
+          add(
+              request,
+              entry,
+              HyperLogLog.hash(request.buffer(i), request.offset(i), request.length(i)));
+      if (added == INVALID) {
+        throw new CommandError(CORRUPTED);
       }
-    } catch (NoMemoryException full) {
-      signalAdded(request, entry, changes);
-      throw full;
+      changes += added;
     }
-    signalAdded(request, entry, changes);
-    out.integer(changes > 0 ? 1 : 0);
-  }
-
-  private static void signalAdded(Request request, Entry entry, int changes) {
     if (changes > 0) {
       HyperLogLog.invalidate(entry.bytes(), entry.valueOffset());
       request.db().signals().changedValue(entry, changes);
     }
+    out.integer(changes > 0 ? 1 : 0);
   }
 
   /** Adds an element; returns 1 when a register has changed, else 0 or INVALID. */

@@ -191,6 +191,7 @@ public final class StringCommands {
               .keys(1, 1, 1, "RW UPDATE")
               .complexity("O(1) for short values, else O(M), M = bytes written")
               .summary("Overwrites part of a string, starting at an offset.")
+              .allocates(StringCommands::rangeBytes)
               .run(StringCommands::setrange),
           row("STRLEN", 2, "string", "2.2.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO")
@@ -402,7 +403,6 @@ public final class StringCommands {
 
   /** Sets all keys of an MSET or none, by checking memory up front rather than shard by shard. */
   private static void setAll(Request request) {
-    MemoryCheck.forArguments(request);
     for (int i = 1; i < request.argc(); i += 2) {
       Entry entry = request.writeKey(i);
       request.db().strings().set(entry, i + 1, Partition.NEVER);
@@ -556,6 +556,14 @@ public final class StringCommands {
       request.db().strings().set(entry, 2, Partition.NEVER);
       out.integer(1);
     }
+  }
+
+  private static long rangeBytes(Request request) {
+    long offset = request.integer(2);
+    int n = request.length(3);
+    return n == 0 || offset < 0 || MemoryCheck.isTooLong(request, offset, n)
+        ? 0
+        : request.memory().bytesToExtend(1, offset + n);
   }
 
   private static void setrange(Request request, RespWriter out) {

@@ -4,7 +4,6 @@ import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.ElementScan;
-import io.hydrion.command.MemoryCheck;
 import io.hydrion.command.RandomSelection;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
@@ -194,39 +193,31 @@ public final class SortedSetCommands {
     return null;
   }
 
-  /**
-   * Adds the members of a ZADD. If memory runs out partway, the members already added are kept and
-   * propagated.
-   */
   private static long addAll(
       Request request, Entry entry, int flags, int first, double lastScore, SortedSetValue set) {
-    MemoryCheck.forArguments(request);
     boolean isNew = !entry.exists();
     long added = 0;
     long updated = 0;
-    try {
-      for (int i = first; i < request.argc(); i += 2) {
-        double score =
-            i + 2 == request.argc()
-                ? lastScore
-                : DoubleText.parse(request.bytes(i), request.offset(i), request.length(i));
-        ByteBuffer a = request.buffer(i + 1);
-        int off = request.offset(i + 1);
-        int len = request.length(i + 1);
-        if (!set.find(a, off, len)) {
-          if ((flags & XX) == 0) {
-            set.insert(a, off, len, score);
-            added++;
-          }
-        } else if (replaces(flags, score, set.score())) {
-          set.change(a, off, len, score);
-          updated++;
+    for (int i = first; i < request.argc(); i += 2) {
+      double score =
+          i + 2 == request.argc()
+              ? lastScore
+              : DoubleText.parse(request.bytes(i), request.offset(i), request.length(i));
+      ByteBuffer a = request.buffer(i + 1);
+      int off = request.offset(i + 1);
+      int len = request.length(i + 1);
+      if (!set.find(a, off, len)) {
+        if ((flags & XX) == 0) {
+          set.insert(a, off, len, score);
+          added++;
         }
+      } else if (replaces(flags, score, set.score())) {
+        set.change(a, off, len, score);
+        updated++;
       }
-    } finally {
-      if (added + updated > 0) {
-        changed(request.db(), entry, set, isNew, "zadd", added + updated);
-      }
+    }
+    if (added + updated > 0) {
+      changed(request.db(), entry, set, isNew, "zadd", added + updated);
     }
     return (flags & CH) != 0 ? added + updated : added;
   }
@@ -254,7 +245,6 @@ public final class SortedSetCommands {
       double by,
       SortedSetValue set,
       RespWriter out) {
-    MemoryCheck.forArguments(request);
     ByteBuffer a = request.buffer(member);
     int off = request.offset(member);
     int len = request.length(member);

@@ -265,7 +265,40 @@ public final class PubSub {
    * @return the number of clients that it was sent to
    */
   public int publish(MessageSender messenger, Kind kind, byte[] channel, ByteBuffer message) {
-    return publish(messenger, kind, channel, message, to -> !to.isSentinel());
+    return publish(messenger, kind, channel, List.of(message), to -> !to.isSentinel());
+  }
+
+  /**
+   * Sends several messages to one channel. If possible, its subscribers share one buffer with all
+   * of them, which takes one place in each queue. Call this within {@link #publishTogether}.
+   */
+  public void publishAll(
+      MessageSender messenger, Kind kind, byte[] channel, List<ByteBuffer> messages) {
+    List<Map<Session, Subscription>> audiences = audiences(kind, channel);
+    // A client with two subscriptions gets both forms of one message before the next message.
+    if (audiences.size() == 1
+        && audiences.getFirst().keySet().stream().allMatch(to -> to.output().takesPushes())) {
+      publish(messenger, kind, channel, messages, to -> !to.isSentinel());
+    } else if (!audiences.isEmpty()) {
+      messages.forEach(message -> publish(messenger, kind, channel, message));
+    }
+  }
+
+  /** Returns the subscribers of a channel, and those of each pattern that matches it. */
+  private List<Map<Session, Subscription>> audiences(Kind kind, byte[] channel) {
+    List<Map<Session, Subscription>> all = new ArrayList<>();
+    Map<Session, Subscription> named = map(kind).get(new ByteKey(channel));
+    if (named != null) {
+      all.add(named);
+    }
+    if (hasPatterns(kind)) {
+      for (Map.Entry<ByteKey, Map<Session, Subscription>> entry : patterns.entrySet()) {
+        if (Glob.matches(entry.getKey().bytes(), channel)) {
+          all.add(entry.getValue());
+        }
+      }
+    }
+    return all;
   }
 
   /** Runs a task that publishes several messages, so that no other message comes between them. */
@@ -298,7 +331,7 @@ public final class PubSub {
    *     cluster-wide notifications are skipped, since they get it from that server.
    */
   public void notify(MessageSender messenger, byte[] channel, byte[] text, boolean isReplayed) {
-    ByteBuffer message = ByteBuffer.wrap(text);
+    List<ByteBuffer> message = List.of(ByteBuffer.wrap(text));
     if (isReplayed) {
       publish(
           messenger,
@@ -308,7 +341,7 @@ public final class PubSub {
           to -> !to.cluster().hearsAllNodes() && !to.isSentinel());
       return;
     }
-    publish(messenger, Kind.CHANNEL, channel, message);
+    publish(messenger, Kind.CHANNEL, channel, message.getFirst());
     if (!relays.isEmpty()) {
       Encoded encoded = new Encoded(Kind.CHANNEL, null, channel, message);
       for (Session node : relays) {
@@ -336,14 +369,14 @@ public final class PubSub {
 
   private void publishTo(Predicate<Session> audience, byte[] channel, byte[] message) {
     MessageSender sender = (to, bytes, wanted) -> to.output().send(bytes, wanted);
-    publish(sender, Kind.CHANNEL, channel, ByteBuffer.wrap(message), audience);
+    publish(sender, Kind.CHANNEL, channel, List.of(ByteBuffer.wrap(message)), audience);
   }
 
   private int publish(
       MessageSender messenger,
       Kind kind,
       byte[] channel,
-      ByteBuffer message,
+      List<ByteBuffer> messages,
       Predicate<Session> audience) {
     ByteKey key = new ByteKey(channel);
     if (!hasPatterns(kind) && !map(kind).containsKey(key)) {
@@ -352,12 +385,12 @@ public final class PubSub {
     synchronized (lockOf(key)) {
       int receivers =
           deliver(
-              messenger, map(kind).get(key), new Encoded(kind, null, channel, message), audience);
+              messenger, map(kind).get(key), new Encoded(kind, null, channel, messages), audience);
       if (hasPatterns(kind)) {
         for (Map.Entry<ByteKey, Map<Session, Subscription>> entry : patterns.entrySet()) {
           byte[] pattern = entry.getKey().bytes();
           if (Glob.matches(pattern, channel)) {
-            Encoded encoded = new Encoded(Kind.PATTERN, pattern, channel, message);
+            Encoded encoded = new Encoded(Kind.PATTERN, pattern, channel, messages);
             receivers += deliver(messenger, entry.getValue(), encoded, audience);
           }
         }
@@ -394,7 +427,9 @@ public final class PubSub {
     return receivers;
   }
 
-  /** A pub/sub message, lazily encoded once per RESP version and buffer kind (pooled or not). */
+  /**
+   * Messages to one channel, lazily encoded once per RESP version and buffer kind (pooled or not).
+   */
   private static final class Encoded {
     /**
      * An upper bound on a message's RESP framing in bytes: the message kind, headers and line ends.
@@ -404,14 +439,18 @@ public final class PubSub {
     private final Kind kind;
     private final byte @Nullable [] pattern;
     private final byte[] channel;
-    private final ByteBuffer message;
+    private final List<ByteBuffer> messages;
+    private long payloadBytes;
     private final @Nullable OwnedBytes[] forms = new OwnedBytes[4];
 
-    Encoded(Kind kind, byte @Nullable [] pattern, byte[] channel, ByteBuffer message) {
+    Encoded(Kind kind, byte @Nullable [] pattern, byte[] channel, List<ByteBuffer> messages) {
       this.kind = kind;
       this.pattern = pattern;
       this.channel = channel;
-      this.message = message;
+      this.messages = messages;
+      for (ByteBuffer message : messages) {
+        payloadBytes += message.remaining();
+      }
     }
 
     /**
@@ -420,7 +459,7 @@ public final class PubSub {
      */
     @Nullable OwnedBytes bytesOrClose(Session receiver, boolean resp3) {
       try {
-        boolean isLarge = message.remaining() >= BufferPool.POOLED_MIN;
+        boolean isLarge = payloadBytes >= BufferPool.POOLED_MIN;
         return bytes(resp3, isLarge && receiver.output().takesPooled()).retain();
       } catch (ReplyTooLargeException e) {
         LOG.warn("Closing client {}: no memory for a message to it", receiver.address());
@@ -448,15 +487,17 @@ public final class PubSub {
 
     private RespWriter write(boolean resp3) {
       long names = (long) channel.length + (pattern == null ? 0 : pattern.length);
-      RespWriter out = RespWriter.pooled(FRAMING_MAX + names + message.remaining());
+      RespWriter out = RespWriter.pooled((FRAMING_MAX + names) * messages.size() + payloadBytes);
       out.setResp3(resp3);
-      out.push(pattern == null ? 3 : 4);
-      out.bulk(kind.message);
-      if (pattern != null) {
-        out.bulk(pattern);
+      for (ByteBuffer message : messages) {
+        out.push(pattern == null ? 3 : 4);
+        out.bulk(kind.message);
+        if (pattern != null) {
+          out.bulk(pattern);
+        }
+        out.bulk(channel);
+        out.bulk(message, message.position(), message.remaining());
       }
-      out.bulk(channel);
-      out.bulk(message, message.position(), message.remaining());
       return out;
     }
 
@@ -472,11 +513,9 @@ public final class PubSub {
 
   /** How many clients would now receive a message to a channel. */
   public int receivers(Kind kind, byte[] channel) {
-    int receivers = subscribers(kind, channel);
-    if (kind == Kind.CHANNEL) {
-      for (Map.Entry<ByteKey, Map<Session, Subscription>> entry : patterns.entrySet()) {
-        receivers += Glob.matches(entry.getKey().bytes(), channel) ? entry.getValue().size() : 0;
-      }
+    int receivers = 0;
+    for (Map<Session, Subscription> audience : audiences(kind, channel)) {
+      receivers += audience.size();
     }
     return receivers;
   }

@@ -153,7 +153,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   public void reset() {
     session.decoder().reset();
     session.decoder().releaseDetached();
-    releaseInserts();
+    inserts.release();
     unfilled = Buffers.EMPTY;
     transactions.forget(session);
     buffer = Bytes.EMPTY;
@@ -204,15 +204,10 @@ public final class ReplicationApplier implements RecordedCommands.Target {
         // Compact the buffer before recording the large argument's offset in it, because compacting
         // later would invalidate that offset.
         moveTo(buffer);
-        inserts.add(end, large.bytes(), large.span().retain());
+        inserts.add(end, large.bytes(), large.span());
         decoder.detach(large);
       }
     }
-  }
-
-  private void releaseInserts() {
-    inserts.release();
-    inserts.truncate(0);
   }
 
   private void apply(byte[] a, int off, int len) throws IOException {
@@ -320,7 +315,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       // forwarded yet.
       worker.appender().passSource();
       start = after;
-      releaseInserts();
+      inserts.release();
     }
     checkNotDiverged();
   }

@@ -5,11 +5,12 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BiConsumer;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The large arguments of a log record, which are referenced in native memory instead of being
- * copied into the record's byte array. Not thread-safe.
+ * The parts of a log record that are referenced in native memory instead of being in its byte
+ * array: large arguments, and the bulk of a long record. Not thread-safe.
  */
 public final class Inserts {
   /** The immutable empty instance, for log records without separately stored large arguments. */
@@ -23,6 +24,7 @@ public final class Inserts {
   private record Insert(int at, ByteBuffer bytes, Span span) {}
 
   private final List<Insert> all;
+  private long length;
 
   public Inserts() {
     this(new ArrayList<>());
@@ -30,23 +32,13 @@ public final class Inserts {
 
   private Inserts(List<Insert> all) {
     this.all = all;
+    length = all.stream().mapToLong(insert -> insert.bytes.capacity()).sum();
   }
 
-  /**
-   * Appends a large argument. The caller must keep its reference to the memory span while the
-   * argument is in use.
-   */
+  /** Appends bytes, and retains their span until {@link #release}. */
   public void add(int at, ByteBuffer bytes, Span span) {
-    all.add(new Insert(at, bytes, span));
-  }
-
-  /**
-   * Removes the large arguments that are positioned after index {@code at} of the record's array.
-   */
-  public void truncate(int at) {
-    if (!all.isEmpty()) {
-      all.removeIf(insert -> insert.at > at);
-    }
+    all.add(new Insert(at, bytes, span.retain()));
+    length += bytes.capacity();
   }
 
   public boolean isEmpty() {
@@ -55,7 +47,7 @@ public final class Inserts {
 
   /** Returns the total length of the large arguments, in bytes. */
   public long length() {
-    return all.isEmpty() ? 0 : all.stream().mapToLong(insert -> insert.bytes.capacity()).sum();
+    return length;
   }
 
   /**
@@ -91,13 +83,15 @@ public final class Inserts {
     return new Inserts(
         all.stream()
             .map(each -> new Insert(each.at + shift, each.bytes, each.span.retain()))
-            .toList());
+            .collect(Collectors.toCollection(ArrayList::new)));
   }
 
-  /** Releases one reference to the native memory of each large argument. */
+  /** Removes all large arguments, and releases their memory. */
   public void release() {
-    for (int i = 0; i < all.size(); i++) {
-      all.get(i).span.release();
+    if (!all.isEmpty()) {
+      all.forEach(insert -> insert.span.release());
+      all.clear();
+      length = 0;
     }
   }
 }

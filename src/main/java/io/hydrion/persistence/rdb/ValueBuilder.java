@@ -2,6 +2,7 @@ package io.hydrion.persistence.rdb;
 
 import static java.util.Objects.requireNonNull;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.AggregateValue;
@@ -84,6 +85,11 @@ public final class ValueBuilder implements ValueSink {
     group = null;
   }
 
+  /** Ends the loading with a {@link NoMemoryException} if the next element does not fit. */
+  private void requireRoom(long bytes) {
+    partition.arena().slabs().requireRoom(bytes);
+  }
+
   private static void mustBe(boolean holds) {
     if (!holds) {
       throw new RdbFormatException("integrity check failed: an element is missing or occurs twice");
@@ -92,6 +98,7 @@ public final class ValueBuilder implements ValueSink {
 
   @Override
   public void string(RdbString value) {
+    requireRoom(value.length());
     byte[] a = value.bytes();
     int n = value.length();
     boolean isNumber = n <= Bytes.LONG_TEXT_MAX && Bytes.isLong(a, value.offset(), n);
@@ -136,21 +143,25 @@ public final class ValueBuilder implements ValueSink {
 
   @Override
   public void listElement(RdbString element) {
+    requireRoom(element.length());
     list.push(ByteBuffer.wrap(element.bytes()), element.offset(), element.length(), false);
   }
 
   @Override
   public void setMember(RdbString member) {
+    requireRoom(member.length());
     mustBe(set.add(ByteBuffer.wrap(member.bytes()), member.offset(), member.length()));
   }
 
   @Override
   public void sortedSetMember(RdbString member, double score) {
+    requireRoom(member.length());
     mustBe(sortedSet.put(ByteBuffer.wrap(member.bytes()), member.offset(), member.length(), score));
   }
 
   @Override
   public void hashField(RdbString field, RdbString value, long expireAt) {
+    requireRoom((long) field.length() + value.length());
     mustBe(
         hash.put(
             ByteBuffer.wrap(field.bytes()),
@@ -164,6 +175,7 @@ public final class ValueBuilder implements ValueSink {
 
   @Override
   public void arrayElement(long index, RdbString element) {
+    requireRoom(element.length());
     mustBe(array.put(index, ByteBuffer.wrap(element.bytes()), element.offset(), element.length()));
   }
 
@@ -174,6 +186,7 @@ public final class ValueBuilder implements ValueSink {
 
   @Override
   public void streamEntry(long ms, long seq, ByteRanges words, int count) {
+    requireRoom(0);
     mustBe(!StreamValue.isTooLarge(words, 0, count));
     stream.append(ms, seq, words, 0, count);
   }
@@ -183,6 +196,7 @@ public final class ValueBuilder implements ValueSink {
    * StreamValue#importBlock}.
    */
   int streamBlock(byte[] a, int at) {
+    requireRoom(0);
     return stream.importBlock(ByteBuffer.wrap(a), at);
   }
 
@@ -199,6 +213,7 @@ public final class ValueBuilder implements ValueSink {
 
   @Override
   public void streamGroup(RdbString name, long lastMs, long lastSeq, long entriesRead) {
+    requireRoom(name.length());
     group = stream.group(ByteBuffer.wrap(name.bytes()), name.offset(), name.length());
     mustBe(group == null);
     long read = entriesRead == UNSPECIFIED ? stream.entriesReadAt(lastMs, lastSeq) : entriesRead;
@@ -209,6 +224,7 @@ public final class ValueBuilder implements ValueSink {
 
   @Override
   public void streamConsumer(RdbString name, long seenAt, long activeAt) {
+    requireRoom(name.length());
     ConsumerGroup of = requireNonNull(group);
     if (of.consumer(ByteBuffer.wrap(name.bytes()), name.offset(), name.length()) != 0) {
       throw new RdbFormatException("Duplicate stream consumer detected");
@@ -220,11 +236,13 @@ public final class ValueBuilder implements ValueSink {
 
   @Override
   public void streamPending(long ms, long seq, long deliveredAt, long deliveries) {
+    requireRoom(0);
     requireNonNull(group).addPending(ms, seq, consumer, deliveredAt, deliveries);
   }
 
   @Override
   public void streamReleased(long ms, long seq, long deliveries) {
+    requireRoom(0);
     requireNonNull(group).addReleased(ms, seq, deliveries);
   }
 
@@ -235,6 +253,7 @@ public final class ValueBuilder implements ValueSink {
 
   @Override
   public void idempotentId(byte[] producer, RdbString mark, long ms, long seq) {
+    requireRoom(mark.length());
     int n = producer.length;
     byte[] a = mark.bytes();
     mustBe(

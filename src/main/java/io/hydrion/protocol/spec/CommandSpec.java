@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,6 +29,7 @@ public final class CommandSpec {
   private final @Nullable KeyFinder keyFinder;
   private final @Nullable FlagFinder flagFinder;
   private final Predicate<Arguments> ignoresValues;
+  private final @Nullable ToLongFunction<Arguments> allocation;
   private final ScatterPolicy scatter;
   private final ChannelAccess channels;
   private final @Nullable DatabaseSpec databases;
@@ -55,6 +57,7 @@ public final class CommandSpec {
   private final boolean namesKeys;
   private final boolean readsUnknownKeys;
   private final boolean revealsData;
+  private final boolean mayGrow;
   private int id = -1;
 
   /** A version in which a command's behaviour changed, and how. */
@@ -72,6 +75,7 @@ public final class CommandSpec {
     keyFinder = b.keyFinder;
     flagFinder = b.flagFinder;
     ignoresValues = b.ignoresValues;
+    allocation = b.allocation;
     scatter = b.scatter;
     channels = b.channels;
     databases = b.databases;
@@ -122,6 +126,10 @@ public final class CommandSpec {
                 || has(CommandTrait.READS_FUNCTIONS))
             && !has(CommandFlags.PUBSUB)
             && !has(CommandTrait.MONITORING);
+    mayGrow =
+        has(CommandFlags.DENYOOM)
+            || (has(CommandFlags.WRITE)
+                && keySpecs.stream().anyMatch(spec -> spec.flags().matches(".*(INSERT|UPDATE).*")));
     oneKey =
         first == 1
             && last == 1
@@ -312,6 +320,22 @@ public final class CommandSpec {
     return !ignoresValues.test(arguments);
   }
 
+  /**
+   * Whether the command can add to the data. Some that can, such as EXPIRE and RENAME, are allowed
+   * beyond maxmemory.
+   */
+  public boolean mayGrow() {
+    return mayGrow;
+  }
+
+  /**
+   * Returns how to find the bytes that a call allocates beyond its arguments; null if there are
+   * none, or if only running it can tell.
+   */
+  public @Nullable ToLongFunction<Arguments> allocation() {
+    return allocation;
+  }
+
   public ScatterPolicy scatter() {
     return scatter;
   }
@@ -499,6 +523,7 @@ public final class CommandSpec {
     private @Nullable KeyFinder keyFinder;
     private @Nullable FlagFinder flagFinder;
     private Predicate<Arguments> ignoresValues = arguments -> false;
+    protected @Nullable ToLongFunction<Arguments> allocation;
     private ScatterPolicy scatter = ScatterPolicy.NONE;
     private ChannelAccess channels = ChannelAccess.NONE;
     private @Nullable DatabaseSpec databases;

@@ -4,7 +4,6 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.memory.Fragmentation;
 import io.hydrion.memory.Fragmentation.Effort;
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.memory.Span;
 import io.hydrion.util.Buffers;
@@ -39,6 +38,9 @@ public final class Arena {
   private static final int UNIT_MASK = (1 << CHUNK_SHIFT) - 1;
   private static final int CHUNKS_MAX = 1 << (32 - CHUNK_SHIFT);
 
+  /** The chunk indexes that are kept for work that has been admitted. */
+  private static final int CHUNKS_SPARE = 64;
+
   private static final int CHUNK_FIRST = 1 << 10;
   private static final int CHUNK_SMALL = 16 << 10;
   private static final int CHUNK_USUAL = 256 << 10;
@@ -65,6 +67,7 @@ public final class Arena {
   private ByteBuffer[] buffers = new ByteBuffer[2];
   private int[] bases = new int[2];
   private int indexes = 1;
+  private boolean isCrowded;
 
   private @Nullable ArenaImage image;
 
@@ -121,6 +124,10 @@ public final class Arena {
   private void use(long bytes) {
     usedBytes += bytes;
     account.accept(bytes);
+  }
+
+  public SlabAllocator slabs() {
+    return slabs;
   }
 
   /** Bytes of blocks in use. */
@@ -183,18 +190,25 @@ public final class Arena {
     return Math.min(units, BLOCK_MAX >> SizeClasses.UNIT_SHIFT) << SizeClasses.UNIT_SHIFT;
   }
 
-  /**
-   * Returns the address of a block of at least this many bytes; its content is undefined.
-   *
-   * @throws NoMemoryException when there is no memory for it; nothing has changed then
-   */
+  /** Returns the address of a block of at least this many bytes; its content is undefined. */
   public int allocate(int bytes) {
+    return allocate(bytes, false);
+  }
+
+  /** Like {@link #allocate}, but returns 0 rather than exceed the memory limit. */
+  public int tryAllocate(int bytes) {
+    return allocate(bytes, true);
+  }
+
+  private int allocate(int bytes, boolean mayFail) {
     int size = blockBytes(bytes);
     int units = size >> SizeClasses.UNIT_SHIFT;
     int address = free.take(units);
     if (address == 0) {
-      ArenaChunk fresh = addChunkFor(size);
-      if (fresh.isDedicated()) {
+      ArenaChunk fresh = addChunkFor(size, mayFail);
+      if (fresh == null) {
+        return 0;
+      } else if (fresh.isDedicated()) {
         use(size);
         return fresh.address;
       }
@@ -253,15 +267,6 @@ public final class Arena {
     }
   }
 
-  /** Frees the end of a block; the rest counts as allocated for {@code bytes}. */
-  public void shrink(int address, int oldBytes, int bytes) {
-    int kept = blockBytes(bytes);
-    if (kept < blockBytes(oldBytes)) {
-      int end = address + (kept >> SizeClasses.UNIT_SHIFT);
-      release(chunkOf(address), end, blockBytes(oldBytes) - kept);
-    }
-  }
-
   /** Zeroes a range of a block that no longer holds data, if freed memory is to be zeroed. */
   public void wipe(int address, int from, int to) {
     if (slabs.isZeroing() && from < to) {
@@ -311,6 +316,7 @@ public final class Arena {
     unusedIndexes.clear();
     chosen.clear();
     evacuating.clear();
+    reportAddresses();
   }
 
   // ---- chunks
@@ -335,34 +341,43 @@ public final class Arena {
     return count < CHUNKS_MAX && blockBytes >= Math.max(DEDICATED_MIN, 32 * count);
   }
 
-  private ArenaChunk addChunkFor(int blockBytes) {
-    int count = indexes - unusedIndexes.size();
-    if (count == CHUNKS_MAX) {
-      throw new NoMemoryException("an arena has at most " + CHUNKS_MAX + " chunks");
-    }
+  private @Nullable ArenaChunk addChunkFor(int blockBytes, boolean mayFail) {
     int blockUnits = blockBytes >> SizeClasses.UNIT_SHIFT;
     int units = ArenaChunk.unitsIn(chunkBytes(blockBytes));
     if (blockUnits > units / 2 || isWorthAnIndex(blockBytes)) {
-      return addChunk(blockBytes, 0);
-    }
-    if (blockUnits > units / 64) {
+      units = 0;
+    } else if (blockUnits > units / 64) {
       units -= units % blockUnits; // size the chunk for a whole number of equal blocks
     }
-    ArenaChunk chunk = addChunk(ArenaChunk.bytesFor(units), units);
-    free.add(chunk, 0, units);
-    freeBytes += (long) units << SizeClasses.UNIT_SHIFT;
+    int bytes = units == 0 ? blockBytes : ArenaChunk.bytesFor(units);
+    Span span = mayFail ? slabs.tryAllocate(bytes) : slabs.allocate(bytes);
+    if (span == null) {
+      return null;
+    }
+    ArenaChunk chunk = addChunk(span, 0, units);
+    if (units > 0) {
+      free.add(chunk, 0, units);
+      freeBytes += (long) units << SizeClasses.UNIT_SHIFT;
+    }
     return chunk;
   }
 
-  private ArenaChunk addChunk(int bytes, int units) {
-    Span span = slabs.tryAllocate(bytes);
-    if (span == null) {
-      throw NoMemoryException.forData(bytes);
+  /** Keeps the server from admitting more than this arena has addresses for. */
+  private void reportAddresses() {
+    int left = CHUNKS_MAX - (indexes - unusedIndexes.size());
+    boolean was = isCrowded;
+    isCrowded = left < CHUNKS_MAX / 4;
+    if (isCrowded || was) {
+      // A chunk holds at least half of the largest size, because smaller blocks share one.
+      long bytes = (long) (left - CHUNKS_SPARE) * (CHUNK_LARGE / 2);
+      slabs.setAddressable(this, isCrowded ? bytes : Long.MAX_VALUE);
     }
-    return addChunk(span, 0, units);
   }
 
   private ArenaChunk addChunk(Span span, int start, int units) {
+    if (indexes - unusedIndexes.size() == CHUNKS_MAX) {
+      throw new OutOfMemoryError("an arena has at most " + CHUNKS_MAX + " chunks");
+    }
     int index = unusedIndexes.isEmpty() ? indexes++ : unusedIndexes.popInt();
     if (index == chunks.length) {
       chunks = Arrays.copyOf(chunks, 2 * index);
@@ -373,6 +388,7 @@ public final class Arena {
     chunks[index] = chunk;
     publish(chunk);
     reservedBytes += span.length();
+    reportAddresses();
     return chunk;
   }
 
@@ -401,6 +417,7 @@ public final class Arena {
     chunks[index] = null;
     buffers[index] = null;
     unusedIndexes.add(index);
+    reportAddresses();
     release(chunk.span);
   }
 
@@ -509,10 +526,8 @@ public final class Arena {
       step.kept();
       return address;
     }
-    int fresh;
-    try {
-      fresh = allocate(bytes);
-    } catch (NoMemoryException full) {
+    int fresh = tryAllocate(bytes);
+    if (fresh == 0) {
       // There is no memory to move the block to. Stop evacuating its chunk, so that the chunk's
       // free space can take blocks from other chunks.
       free.setEvacuating(chunkOf(address), false);

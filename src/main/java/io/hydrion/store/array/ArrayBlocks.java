@@ -1,6 +1,5 @@
 package io.hydrion.store.array;
 
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.Arena;
@@ -214,23 +213,17 @@ final class ArrayBlocks {
    * Sets the element with an index; its bytes must not be in this array's memory.
    *
    * @return whether the index was previously empty
-   * @throws NoMemoryException when there is no memory; nothing has changed then
    */
   boolean put(long index, ByteBuffer a, int off, int len) {
     if (len <= NEAR_MAX) {
       return put(index, a, off, len, 0);
     }
     int address = overflow.allocate(len);
-    try {
-      Buffers.copy(a, off, overflow.chunk(address), overflow.offset(address), len);
-      byte[] reference = new byte[FAR_BYTES];
-      Bytes.putInt(reference, 0, address);
-      Bytes.putInt(reference, 4, len);
-      return put(index, ByteBuffer.wrap(reference), 0, FAR_BYTES, FAR);
-    } catch (NoMemoryException full) {
-      overflow.free(address, len);
-      throw full;
-    }
+    Buffers.copy(a, off, overflow.chunk(address), overflow.offset(address), len);
+    byte[] reference = new byte[FAR_BYTES];
+    Bytes.putInt(reference, 0, address);
+    Bytes.putInt(reference, 4, len);
+    return put(index, ByteBuffer.wrap(reference), 0, FAR_BYTES, FAR);
   }
 
   private boolean put(long index, ByteBuffer a, int off, int len, int far) {
@@ -254,12 +247,7 @@ final class ArrayBlocks {
   /** Adds a block with the given content. The block number must not be in use. */
   private void addBlock(long number, ByteBuffer a, int off, int n) {
     int address = overflow.allocate(n);
-    try {
-      tree.insert(0, number);
-    } catch (NoMemoryException full) {
-      overflow.free(address, n);
-      throw full;
-    }
+    tree.insert(0, number);
     Buffers.putInt(tree.bytes(), tree.value(), address);
     Buffers.copy(a, off, overflow.chunk(address), overflow.offset(address), n);
     addCount(Long.bitCount(Buffers.getLong(a, off)));

@@ -1,6 +1,5 @@
 package io.hydrion.store.array;
 
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.Entry;
 import io.hydrion.store.OverflowBlocks;
@@ -112,7 +111,6 @@ public final class ArrayValue extends AggregateValue {
    * memory.
    *
    * @return whether the index was previously empty
-   * @throws NoMemoryException when there is no memory; nothing has changed then
    */
   public boolean put(long index, ByteBuffer a, int off, int len) {
     if (keyEntry.exists()) {
@@ -123,12 +121,7 @@ public final class ArrayValue extends AggregateValue {
     built.build(partition, partition.arena(), rootBytes());
     ArrayBlocks own = new ArrayBlocks(built);
     own.put(index, a, off, len);
-    try {
-      link(built);
-    } catch (NoMemoryException full) {
-      own.clear();
-      throw full;
-    }
+    link(built);
     return true;
   }
 
@@ -145,12 +138,7 @@ public final class ArrayValue extends AggregateValue {
 
   @Override
   public void copyTo(OverflowBlocks to) {
-    try {
-      blocks.copyTo(new ArrayBlocks(to));
-    } catch (NoMemoryException full) {
-      freeBuilt(to);
-      throw full;
-    }
+    blocks.copyTo(new ArrayBlocks(to));
   }
 
   @Override
@@ -161,10 +149,5 @@ public final class ArrayValue extends AggregateValue {
   @Override
   public boolean relocateParts(DefragCursor from) {
     return blocks.relocate(from);
-  }
-
-  @Override
-  public void freeBuilt(OverflowBlocks built) {
-    new ArrayBlocks(built).clear();
   }
 }

@@ -1,6 +1,5 @@
 package io.hydrion.store.index;
 
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.ElementVisitor;
 import io.hydrion.store.Encoding;
@@ -161,14 +160,7 @@ public abstract class CellMap extends AggregateValue {
       unpack();
     }
     settle();
-    try {
-      table.insert(hash(key, off, len), n);
-    } catch (NoMemoryException full) {
-      if (table.size() == 0) { // An empty collection must not remain in the keyspace.
-        partition.delete(keyEntry);
-      }
-      throw full;
-    }
+    table.insert(hash(key, off, len), n);
     grew(1);
   }
 
@@ -291,13 +283,8 @@ public abstract class CellMap extends AggregateValue {
     OverflowBlocks built = new OverflowBlocks(partition, keyEntry);
     built.build(partition, partition.arena(), rootBytes());
     HashTable into = new Table(built);
-    try {
-      fill.accept(into);
-      link(built);
-    } catch (NoMemoryException full) {
-      into.freeAll();
-      throw full;
-    }
+    fill.accept(into);
+    link(built);
   }
 
   /** Whether a packed value may have this many cells and bytes. */
@@ -340,12 +327,7 @@ public abstract class CellMap extends AggregateValue {
   @Override
   public void copyTo(OverflowBlocks to) {
     HashTable into = new Table(to);
-    try {
-      table.forEach((a, at, n) -> copyCell(a, at, n, into));
-    } catch (NoMemoryException full) {
-      into.freeAll();
-      throw full;
-    }
+    table.forEach((a, at, n) -> copyCell(a, at, n, into));
     int fields = rootBytes() - OWN_FIELDS;
     Buffers.copy(record(), keyEntry.valueOffset + OWN_FIELDS, to.root(), OWN_FIELDS, fields);
   }
@@ -358,11 +340,6 @@ public abstract class CellMap extends AggregateValue {
   @Override
   public boolean relocateParts(DefragCursor from) {
     return table.relocate(from);
-  }
-
-  @Override
-  public void freeBuilt(OverflowBlocks built) {
-    new Table(built).freeAll();
   }
 
   /** Passes all payloads to the visitor, which must not change the value. */

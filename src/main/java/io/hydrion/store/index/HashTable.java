@@ -19,7 +19,6 @@ import static io.hydrion.store.index.HashTableLayout.setCellOffset;
 import static io.hydrion.store.index.HashTableLayout.slots;
 import static io.hydrion.store.index.HashTablePrefetcher.CACHE_LINE;
 
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.ElementVisitor;
 import io.hydrion.store.OverflowBlocks;
@@ -426,21 +425,10 @@ public abstract class HashTable {
     Blocks.putShort(a, at + 6, last * FIXED_CELL_BYTES);
   }
 
-  /**
-   * Adds a cell for a key known to be absent; the caller must write the payload at once.
-   *
-   * @throws NoMemoryException when there is no memory; the table is unchanged then
-   */
+  /** Adds a cell for a key known to be absent; the caller must write the payload at once. */
   public void insert(long ofHash, int payload) {
     int far = payload > NEAR_MAX ? overflowBlocks.allocate(payload) : 0;
-    try {
-      preparePage(ofHash, cellBytes(payload));
-    } catch (NoMemoryException full) {
-      if (far != 0) {
-        overflowBlocks.free(far, payload);
-      }
-      throw full;
-    }
+    preparePage(ofHash, cellBytes(payload));
     put(ofHash, payload, far);
     addSize(1);
   }
@@ -487,8 +475,6 @@ public abstract class HashTable {
   /**
    * Changes the payload length of an existing key's cell; the caller must write the whole payload
    * at once, including the key. The key must not be in the table's memory.
-   *
-   * @throws NoMemoryException when there is no memory; the table is unchanged then
    */
   void resize(long ofHash, ByteBuffer key, int off, int len, int payload) {
     int far = payload > NEAR_MAX ? overflowBlocks.allocate(payload) : 0;
@@ -497,14 +483,7 @@ public abstract class HashTable {
       cut();
       shrinkPage(cellBytes(payload));
     } else {
-      try {
-        preparePage(ofHash, cellBytes(payload));
-      } catch (NoMemoryException full) {
-        if (far != 0) {
-          overflowBlocks.free(far, payload);
-        }
-        throw full;
-      }
+      preparePage(ofHash, cellBytes(payload));
       find(ofHash, key, off, len);
       cut();
     }
@@ -623,7 +602,7 @@ public abstract class HashTable {
   /** Splits the current page by the next bit of the hash. */
   private void split() {
     if (depth == DEPTH_MAX) {
-      throw new NoMemoryException("too many members of one hash");
+      throw new IllegalStateException("too many members of one hash");
     }
     long upper = upperHalf();
     int cells = cells(chunk, base);
@@ -640,22 +619,10 @@ public abstract class HashTable {
     int oldBits = bits(chunk, base);
     boolean isBelow = levels == 0 || (oldBits == directoryBits(levels - 1) && !mayDouble(oldBits));
     int directory = directoryForSplit(isBelow, oldBits);
-    int low = 0;
-    int high;
-    try {
-      int newBits = isBelow ? 1 : oldBits + 1;
-      int lowerCells = cells - upperCells;
-      low = newPage(newBits, roundSlots(lowerCells + 1), dataFor(lowerCells + 1, lowerData));
-      high = newPage(newBits, roundSlots(upperCells + 1), dataFor(upperCells + 1, upperData));
-    } catch (NoMemoryException full) {
-      if (low != 0) {
-        freePage(low);
-      }
-      if (isBelow) {
-        freeDirectory(directory);
-      }
-      throw full;
-    }
+    int newBits = isBelow ? 1 : oldBits + 1;
+    int lowerCells = cells - upperCells;
+    int low = newPage(newBits, roundSlots(lowerCells + 1), dataFor(lowerCells + 1, lowerData));
+    int high = newPage(newBits, roundSlots(upperCells + 1), dataFor(upperCells + 1, upperData));
     chunk = overflowBlocks.chunk(page);
     distribute(upper, low, high);
     if (isBelow) {
@@ -782,22 +749,15 @@ public abstract class HashTable {
 
   // ---- shrinking
 
-  /** Merges or shrinks the current page if it has become sparse. Never fails for lack of memory. */
+  /** Merges or shrinks the current page if it has become sparse. */
   private void shrinkIfSparse() {
     if (size() == 0) {
       freeAll();
       return;
     }
-    try {
-      int cells = cells(chunk, base);
-      if (levels > 0 && cells <= MERGED_CELLS_MAX / 2 && merge()) {
-        return;
-      }
-    } catch (NoMemoryException full) {
-      // There is no memory for a merged page, so the pages stay separate.
-      return;
+    if (levels == 0 || cells(chunk, base) > MERGED_CELLS_MAX / 2 || !merge()) {
+      shrinkPage(0);
     }
-    shrinkPage(0);
   }
 
   /** Moves the current page to a smaller block if it is half empty, leaving space for a cell. */
@@ -806,11 +766,7 @@ public abstract class HashTable {
     int data = dataBytes(chunk, base) + cellBytes;
     int slots = roundSlots(cells + 1);
     if (2 * (dataStart(slots) + data) < blockBytes(chunk, base)) {
-      try {
-        rebuild(slots, dataFor(cells + 1, data));
-      } catch (NoMemoryException full) {
-        // There is no memory for a smaller block, so the page keeps its size.
-      }
+      rebuild(slots, dataFor(cells + 1, data));
     }
   }
 

@@ -1,6 +1,5 @@
 package io.hydrion.store.index;
 
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.DefragCursor;
@@ -337,7 +336,6 @@ public final class IdTree {
    * Adds an ID, or finds an existing one, and moves the cursor there; the caller writes the value.
    *
    * @return whether the ID is new
-   * @throws NoMemoryException when there is no memory; nothing has changed then
    */
   public boolean insert(long ms, long seq) {
     if (root() == 0) {
@@ -410,14 +408,13 @@ public final class IdTree {
       isHighest &= slots[level] == count(nodes[level]) - 1;
     }
     int kept = isHighest ? NODE_MAX : NODE_MAX / 2;
-    int[] fresh = allocateLevels(full > height ? full + 1 : full);
     long ms = newMs;
     long seq = newSeq;
     int child = 0;
     int slot = slots[0];
     for (int level = 0; level < full; level++) {
       int left = nodes[level];
-      int right = fresh[level];
+      int right = newNode(level, NODE_MAX);
       copyEntries(left, kept, right, 0, NODE_MAX - kept, level);
       setCount(left, kept);
       setCount(right, NODE_MAX - kept);
@@ -436,7 +433,7 @@ public final class IdTree {
       slot = slots[level + 1] + 1;
     }
     if (full > height) {
-      int top = fresh[full];
+      int top = newNode(full, NODE_MAX);
       open(top, full, 0, 0, 0);
       setChild(top, full, 0, root());
       open(top, full, 1, ms, seq);
@@ -446,26 +443,6 @@ public final class IdTree {
       open(nodes[full], full, slot, ms, seq);
       setChild(nodes[full], full, slot, child);
     }
-  }
-
-  /**
-   * Allocates one node for each level from the leaf up. If memory runs out, frees them all and
-   * throws.
-   */
-  private int[] allocateLevels(int levels) {
-    int[] fresh = new int[levels];
-    int made = 0;
-    try {
-      for (; made < levels; made++) {
-        fresh[made] = newNode(made, NODE_MAX);
-      }
-    } catch (NoMemoryException noSpace) {
-      for (int level = 0; level < made; level++) {
-        freeNode(fresh[level], level);
-      }
-      throw noSpace;
-    }
-    return fresh;
   }
 
   // ---- shrinking
@@ -518,12 +495,8 @@ public final class IdTree {
         collapseRoot(child, count(child), level - 1);
       }
     } else if (capacity(node) > NODE_MIN && n <= capacity(node) / 4) {
-      try {
-        nodes[0] = node;
-        resizeRootLeaf(capacity(node) / 2);
-      } catch (NoMemoryException full) {
-        // There is no memory for a smaller node, so the leaf keeps its capacity.
-      }
+      nodes[0] = node;
+      resizeRootLeaf(capacity(node) / 2);
     }
   }
 

@@ -103,21 +103,13 @@ public final class NameTable {
     return rank < 0 ? 0 : get(rank);
   }
 
-  /**
-   * Allocates a zeroed block with the given name, and inserts it at position {@code rank}. The
-   * table is unchanged if there is no memory.
-   */
+  /** Allocates a zeroed block with the given name, and inserts it at position {@code rank}. */
   public int add(int rank, ByteBuffer name, int off, int len) {
     if (len > Arena.BLOCK_MAX - nameOffset) {
       throw new NoMemoryException("a name holds at most 2 GiB");
     }
     int named = overflow.allocate(nameOffset + len);
-    try {
-      ensureCapacity();
-    } catch (NoMemoryException full) {
-      overflow.free(named, nameOffset + len);
-      throw full;
-    }
+    ensureCapacity();
     ByteBuffer a = overflow.chunk(named);
     int at = overflow.offset(named);
     Buffers.fill(a, at, at + nameOffset, (byte) 0);
@@ -181,11 +173,7 @@ public final class NameTable {
       freeTable(table);
       setTable(0);
     } else if (capacity > CAPACITY_MIN && n <= capacity / 4) {
-      try {
-        resize(table, n, capacity / 2);
-      } catch (NoMemoryException full) {
-        // There is no memory for a smaller table, so it keeps its capacity.
-      }
+      resize(table, n, capacity / 2);
     }
   }
 

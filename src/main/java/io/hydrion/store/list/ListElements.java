@@ -2,7 +2,6 @@ package io.hydrion.store.list;
 
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.ElementVisitor;
-import io.hydrion.store.arena.Arena;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Varint;
 import java.nio.ByteBuffer;
@@ -20,11 +19,10 @@ final class ListElements {
 
   /** The encoded size of a list element with this content length. */
   static int size(int length) {
-    long size = 2L * Varint.size(length) + length;
-    if (size > Arena.BLOCK_MAX / 2) {
+    if (length > ListValue.ELEMENT_MAX) {
       throw new NoMemoryException("a list element holds at most 1 GiB");
     }
-    return (int) size;
+    return 2 * Varint.size(length) + length;
   }
 
   /** The length of the element that starts at a position. */

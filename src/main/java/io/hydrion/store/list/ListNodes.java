@@ -3,7 +3,6 @@ package io.hydrion.store.list;
 import static io.hydrion.config.Directives.LIST_MAX_LISTPACK_SIZE;
 
 import io.hydrion.config.Settings;
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.ElementVisitor;
 import io.hydrion.store.OverflowBlocks;
@@ -589,11 +588,7 @@ final class ListNodes {
   private void shrink(int sparse) {
     int bytes = HEAD + used(sparse);
     if (get(sparse, CAPACITY) > CAPACITY_MIN && bytes < get(sparse, CAPACITY) / 4) {
-      try {
-        rebuild(sparse, bytes + bytes / 2, HEAD + bytes / 4);
-      } catch (NoMemoryException full) {
-        // There is no memory for a smaller block, so the node keeps its size.
-      }
+      rebuild(sparse, bytes + bytes / 2, HEAD + bytes / 4);
     }
   }
 
@@ -618,13 +613,7 @@ final class ListNodes {
       return false;
     }
     int capacity = (int) (bytes + bytes / 2);
-    int merged;
-    try {
-      merged = insertNode(get(left, PREVIOUS), left, capacity, HEAD + (int) bytes / 4);
-    } catch (NoMemoryException full) {
-      // There is no memory for a merged node, so the nodes stay separate.
-      return false;
-    }
+    int merged = insertNode(get(left, PREVIOUS), left, capacity, HEAD + (int) bytes / 4);
     int start = get(merged, START);
     copy(left, merged, start);
     copy(right, merged, start + ofLeft);
@@ -692,11 +681,7 @@ final class ListNodes {
     int only = first();
     int capacity = get(only, CAPACITY);
     if (capacity >= SHRINKS_FROM && used(only) < capacity / 8) {
-      try {
-        rebuild(only, capacity / 4, HEAD + (capacity / 4 - HEAD - used(only)) / 2);
-      } catch (NoMemoryException full) {
-        // There is no memory for a smaller block, so the node keeps its size.
-      }
+      rebuild(only, capacity / 4, HEAD + (capacity / 4 - HEAD - used(only)) / 2);
     }
   }
 
@@ -745,23 +730,18 @@ final class ListNodes {
 
   /** Copies all nodes. */
   void copyTo(ListNodes to) {
-    try {
-      for (int from = first(); from != 0; from = get(from, NEXT)) {
-        int used = used(from);
-        int space = Math.min(get(from, CAPACITY) - HEAD - used, used / 4);
-        int copy = to.insertNode(to.last(), 0, HEAD + used + space, HEAD + space / 2);
-        Buffers.copy(
-            overflow.chunk(from),
-            overflow.offset(from) + get(from, START),
-            to.overflow.chunk(copy),
-            to.overflow.offset(copy) + HEAD + space / 2,
-            used);
-        to.put(copy, END, HEAD + space / 2 + used);
-        to.put(copy, COUNT, get(from, COUNT));
-      }
-    } catch (NoMemoryException full) {
-      to.freeAll();
-      throw full;
+    for (int from = first(); from != 0; from = get(from, NEXT)) {
+      int used = used(from);
+      int space = Math.min(get(from, CAPACITY) - HEAD - used, used / 4);
+      int copy = to.insertNode(to.last(), 0, HEAD + used + space, HEAD + space / 2);
+      Buffers.copy(
+          overflow.chunk(from),
+          overflow.offset(from) + get(from, START),
+          to.overflow.chunk(copy),
+          to.overflow.offset(copy) + HEAD + space / 2,
+          used);
+      to.put(copy, END, HEAD + space / 2 + used);
+      to.put(copy, COUNT, get(from, COUNT));
     }
     to.addSize(size());
   }

@@ -1,6 +1,5 @@
 package io.hydrion.store.list;
 
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.ElementVisitor;
 import io.hydrion.store.Encoding;
@@ -8,6 +7,7 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.Partition;
 import io.hydrion.store.ValueType;
+import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragCursor;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
@@ -24,6 +24,9 @@ public final class ListValue extends AggregateValue {
    * ListNodes.
    */
   private static final int HEAD = 2;
+
+  /** The maximum length of an element in bytes: with its two lengths, it fills half a block. */
+  public static final int ELEMENT_MAX = Arena.BLOCK_MAX / 2 - 10;
 
   /** A packed list is converted to linked nodes when it exceeds this many bytes. */
   private static final int PACKED_MAX = 512;
@@ -245,14 +248,9 @@ public final class ListValue extends AggregateValue {
     built.build(partition, partition.arena(), rootBytes());
     ListNodes into = new ListNodes(built, OverflowBlocks.ROOT);
     into.limit(owner.limits());
-    try {
-      beginWithPacked(into);
-      into.push(a, off, len, front);
-      link(built);
-    } catch (NoMemoryException full) {
-      into.freeAll();
-      throw full;
-    }
+    beginWithPacked(into);
+    into.push(a, off, len, front);
+    link(built);
   }
 
   /**
@@ -271,13 +269,8 @@ public final class ListValue extends AggregateValue {
     OverflowBlocks built = new OverflowBlocks(partition, keyEntry);
     built.build(partition, partition.arena(), rootBytes());
     ListNodes into = new ListNodes(built, OverflowBlocks.ROOT);
-    try {
-      beginWithPacked(into);
-      link(built);
-    } catch (NoMemoryException full) {
-      into.freeAll();
-      throw full;
-    }
+    beginWithPacked(into);
+    link(built);
     nodes.pointAt(at - HEAD);
   }
 
@@ -412,12 +405,7 @@ public final class ListValue extends AggregateValue {
     byte[] elements = nodes.copySingle();
     int count = (int) nodes.size();
     int node = nodes.single();
-    try {
-      resize(Encoding.PACKED, HEAD + n);
-    } catch (NoMemoryException full) {
-      // There is no memory for the packed encoding, so the list stays linked.
-      return;
-    }
+    resize(Encoding.PACKED, HEAD + n);
     ListNodes.freeSingle(partition.arena(), node);
     Buffers.copy(elements, 0, record(), keyEntry.valueOffset + HEAD, n);
     setCount(count);
@@ -457,10 +445,5 @@ public final class ListValue extends AggregateValue {
   @Override
   public void copyTo(OverflowBlocks to) {
     nodes.copyTo(new ListNodes(to, OverflowBlocks.ROOT));
-  }
-
-  @Override
-  public void freeBuilt(OverflowBlocks built) {
-    new ListNodes(built, OverflowBlocks.ROOT).freeAll();
   }
 }

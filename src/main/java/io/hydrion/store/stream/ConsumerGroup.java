@@ -1,6 +1,5 @@
 package io.hydrion.store.stream;
 
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.DefragCursor;
@@ -32,7 +31,7 @@ public final class ConsumerGroup {
    *
    * The tree of times orders the pending entries by their last delivery, then by a number that
    * grows with their IDs: the next free one, starting at keyOf(id). Its value is the ID (16). Only
-   * XREADGROUP's CLAIM needs this tree, so it is built on first use, and dropped when there is no memory for it.
+   * XREADGROUP's CLAIM needs this tree, so it is built on first use.
    */
   private static final int CONSUMERS = 4;
   private static final int LAST_ID = 8;
@@ -41,6 +40,9 @@ public final class ConsumerGroup {
   private static final int TIMES = PENDING + IdTree.HEAD_BYTES;
   private static final int HAS_TIMES = TIMES + IdTree.HEAD_BYTES;
   static final int NAME = HAS_TIMES + 8;
+
+  /** About what an entry of the index by delivery time takes. */
+  private static final int TIME_BYTES = 48;
 
   private static final int SEEN = 8;
   private static final int ACTIVE = 16;
@@ -336,12 +338,10 @@ public final class ConsumerGroup {
    */
   public boolean firstWaiting() {
     if (!hasTimes()) {
+      overflow.slabs().requireRoom(TIME_BYTES * pending.size());
       setHasTimes(true);
-      for (boolean more = pending.first(); more && hasTimes(); more = pending.next()) {
+      for (boolean more = pending.first(); more; more = pending.next()) {
         indexTime();
-      }
-      if (!hasTimes()) {
-        throw new NoMemoryException("no memory for the times of pending entries");
       }
     }
     return times.first();
@@ -379,15 +379,9 @@ public final class ConsumerGroup {
     while (times.find(at, key)) {
       key++;
     }
-    try {
-      times.insert(at, key);
-      Buffers.putLong(times.bytes(), times.value(), ms);
-      Buffers.putLong(times.bytes(), times.value() + 8, seq);
-    } catch (NoMemoryException full) {
-      // Drop the index by delivery time. It is rebuilt when next needed.
-      times.clear();
-      setHasTimes(false);
-    }
+    times.insert(at, key);
+    Buffers.putLong(times.bytes(), times.value(), ms);
+    Buffers.putLong(times.bytes(), times.value() + 8, seq);
     pending.find(ms, seq);
   }
 
@@ -408,10 +402,7 @@ public final class ConsumerGroup {
     times.remove();
   }
 
-  /**
-   * Adds a pending entry for a consumer, replacing any other consumer's. Nothing has changed when
-   * there is no memory.
-   */
+  /** Adds a pending entry for a consumer, replacing any other consumer's. */
   public void addPending(long ms, long seq, int consumer, long at, long deliveryCount) {
     if (!pending.insert(ms, seq)) {
       assign(consumer);
@@ -421,13 +412,7 @@ public final class ConsumerGroup {
     Buffers.putInt(pending.bytes(), pending.value(), consumer);
     Buffers.putLong(pending.bytes(), pending.value() + DELIVERED, at);
     Buffers.putLong(pending.bytes(), pending.value() + DELIVERIES, deliveryCount);
-    try {
-      own.at(consumer, OWN).insert(ms, seq);
-    } catch (NoMemoryException full) {
-      pending.find(ms, seq);
-      pending.remove();
-      throw full;
-    }
+    own.at(consumer, OWN).insert(ms, seq);
     indexTime();
   }
 

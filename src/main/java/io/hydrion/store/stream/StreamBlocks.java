@@ -100,7 +100,6 @@ public final class StreamBlocks {
    *
    * @param words the number of ranges, alternating between fields and values, starting at {@code
    *     first}
-   * @throws NoMemoryException when there is no space; nothing has changed then
    */
   void append(Settings limits, long ms, long seq, ByteRanges from, int first, int words) {
     int last = lastBlock();
@@ -198,12 +197,7 @@ public final class StreamBlocks {
     }
     int size = Arena.blockBytes((int) needed);
     int block = overflow.allocate(size);
-    try {
-      link(block, ms, seq);
-    } catch (NoMemoryException full) {
-      overflow.free(block, size);
-      throw full;
-    }
+    link(block, ms, seq);
     ByteBuffer a = overflow.chunk(block);
     int at = overflow.offset(block);
     StreamBlock.begin(a, at, size, ms, seq, from, first, words);
@@ -222,11 +216,7 @@ public final class StreamBlocks {
     int at = overflow.offset(block);
     int used = Buffers.getInt(a, at + StreamBlock.USED);
     if (Arena.blockBytes(used) < Buffers.getInt(a, at + StreamBlock.BYTES)) {
-      try {
-        moveBlock(block, used);
-      } catch (NoMemoryException full) {
-        // There is no memory for a smaller block, so it keeps its unused space.
-      }
+      moveBlock(block, used);
     }
   }
 
@@ -527,12 +517,7 @@ public final class StreamBlocks {
     int used = Buffers.getInt(a, at + StreamBlock.USED);
     int size = Arena.blockBytes(used);
     int copy = overflow.allocate(size);
-    try {
-      link(copy, Buffers.getLong(a, at + StreamBlock.MS), Buffers.getLong(a, at + StreamBlock.SEQ));
-    } catch (NoMemoryException full) {
-      overflow.free(copy, size);
-      throw full;
-    }
+    link(copy, Buffers.getLong(a, at + StreamBlock.MS), Buffers.getLong(a, at + StreamBlock.SEQ));
     ByteBuffer to = overflow.chunk(copy);
     Buffers.copy(a, at, to, overflow.offset(copy), used);
     Buffers.putInt(to, overflow.offset(copy) + StreamBlock.BYTES, size);

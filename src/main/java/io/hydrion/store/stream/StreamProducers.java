@@ -1,6 +1,5 @@
 package io.hydrion.store.stream;
 
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.DefragCursor;
@@ -185,79 +184,27 @@ public final class StreamProducers {
     putLong(DUPLICATES, duplicates() + 1);
   }
 
+  /** Stores the idempotent ID of a new entry. The first one brings the stream's settings. */
+  public void add(NewId next, long ms, long seq) {
+    if (!exists()) {
+      configure(next.seconds, next.sizeMax);
+    }
+    ByteBuffer producer = ByteBuffer.wrap(next.producer);
+    add(producer, 0, next.producer.length, ByteBuffer.wrap(next.id), 0, next.id.length, ms, seq);
+  }
+
   /**
    * Stores a producer's idempotent ID for an entry. The ID must be new. It replaces another one of
    * the producer for that entry. If there are too many IDs, the oldest is removed.
-   *
-   * @throws NoMemoryException when there is no memory; nothing has changed then
    */
   public void add(
       ByteBuffer of, int ofAt, int ofLen, ByteBuffer id, int at, int len, long ms, long seq) {
-    add(of, ofAt, ofLen, id, at, len, ms, seq, () -> {});
-  }
-
-  /**
-   * Adds an idempotent ID and runs a change to the stream. If either runs out of memory, neither
-   * takes effect.
-   */
-  public void add(NewId next, long ms, long seq, Runnable change) {
-    boolean isFirst = !exists();
-    if (isFirst) {
-      configure(next.seconds, next.sizeMax);
-    }
-    try {
-      add(
-          ByteBuffer.wrap(next.producer),
-          0,
-          next.producer.length,
-          ByteBuffer.wrap(next.id),
-          0,
-          next.id.length,
-          ms,
-          seq,
-          change);
-    } catch (NoMemoryException full) {
-      if (isFirst) {
-        free();
-      }
-      throw full;
-    }
-  }
-
-  private void add(
-      ByteBuffer of,
-      int ofAt,
-      int ofLen,
-      ByteBuffer id,
-      int at,
-      int len,
-      long ms,
-      long seq,
-      Runnable change) {
     int producer = producer(of, ofAt, ofLen);
-    boolean isNew = producer == 0;
-    if (isNew) {
+    if (producer == 0) {
       producer = producers().add(-1 - producers().rank(of, ofAt, ofLen), of, ofAt, ofLen);
     }
-    int marked = 0;
-    boolean isQueued = false;
-    try {
-      marked = ids.at(producer, IDS).add(-1 - ids.rank(id, at, len), id, at, len);
-      isQueued = queue.at(producer, QUEUE).insert(ms, seq);
-      change.run();
-    } catch (NoMemoryException full) {
-      if (isQueued) {
-        queue.remove();
-      }
-      if (marked != 0) {
-        ids.at(producer, IDS).remove(ids.rank(id, at, len));
-      }
-      if (isNew) {
-        producers().remove(producers().rank(of, ofAt, ofLen));
-      }
-      throw full;
-    }
-    if (!isQueued) {
+    int marked = ids.at(producer, IDS).add(-1 - ids.rank(id, at, len), id, at, len);
+    if (!queue.at(producer, QUEUE).insert(ms, seq)) {
       removeId(producer, Buffers.getInt(queue.bytes(), queue.value()));
     }
     Buffers.putInt(queue.bytes(), queue.value(), marked);

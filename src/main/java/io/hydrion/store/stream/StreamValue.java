@@ -1,6 +1,5 @@
 package io.hydrion.store.stream;
 
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.Entry;
 import io.hydrion.store.OverflowBlocks;
@@ -159,7 +158,6 @@ public final class StreamValue extends AggregateValue {
    *
    * @param words the number of ranges, alternating between fields and values, starting at {@code
    *     first}
-   * @throws NoMemoryException when there is no memory; nothing has changed then
    */
   public void append(long ms, long seq, ByteRanges from, int first, int words) {
     if (keyEntry.exists()) {
@@ -170,12 +168,7 @@ public final class StreamValue extends AggregateValue {
     OverflowBlocks built = build();
     StreamBlocks own = new StreamBlocks(built);
     own.append(owner.limits(), ms, seq, from, first, words);
-    try {
-      link(built);
-    } catch (NoMemoryException full) {
-      own.free();
-      throw full;
-    }
+    link(built);
   }
 
   /**
@@ -184,21 +177,8 @@ public final class StreamValue extends AggregateValue {
    */
   public void append(
       long ms, long seq, ByteRanges from, int first, int words, StreamProducers.NewId id) {
-    if (keyEntry.exists()) {
-      settle();
-      producers.add(id, ms, seq, () -> blocks.append(owner.limits(), ms, seq, from, first, words));
-      return;
-    }
-    OverflowBlocks built = build();
-    try {
-      new StreamBlocks(built).append(owner.limits(), ms, seq, from, first, words);
-      new StreamProducers(built, PRODUCERS).add(id, ms, seq, () -> {});
-      link(built);
-    } catch (NoMemoryException full) {
-      freeIn(built);
-      throw full;
-    }
-    overflow.markRequiresRedis88();
+    append(ms, seq, from, first, words);
+    producers.add(id, ms, seq);
   }
 
   /** Deletes the entry with an ID, if it exists. */
@@ -301,26 +281,13 @@ public final class StreamValue extends AggregateValue {
     return address == 0 ? null : group.at(address);
   }
 
-  /**
-   * Creates a group, whose name must be new, and the stream if necessary.
-   *
-   * @throws NoMemoryException when there is no memory; nothing has changed then
-   */
+  /** Creates a group, whose name must be new, and the stream if necessary. */
   public ConsumerGroup createGroup(
       ByteBuffer name, int off, int len, long ms, long seq, long read) {
-    if (keyEntry.exists()) {
-      group.at(groups.add(-1 - groups.rank(name, off, len), name, off, len));
-    } else {
-      OverflowBlocks built = build();
-      try {
-        new NameTable(built, ConsumerGroup.NAME).at(0, GROUPS).add(0, name, off, len);
-        link(built);
-      } catch (NoMemoryException full) {
-        freeIn(built);
-        throw full;
-      }
-      groupAt(0);
+    if (!keyEntry.exists()) {
+      create();
     }
+    group.at(groups.add(-1 - groups.rank(name, off, len), name, off, len));
     group.setLastId(ms, seq);
     group.setEntriesRead(read);
     return group;
@@ -447,25 +414,28 @@ public final class StreamValue extends AggregateValue {
 
   @Override
   public void copyTo(OverflowBlocks to) {
-    try {
-      blocks.copyTo(to);
-      NameTable copies = new NameTable(to, ConsumerGroup.NAME).at(0, GROUPS);
-      ConsumerGroup copy = new ConsumerGroup(to);
-      for (int i = 0; i < groups.size(); i++) {
-        ConsumerGroup one = groupAt(i);
-        copy.at(copies.add(i, one.nameBytes(), one.nameOffset(), one.nameLength()));
-        one.copyTo(copy);
-      }
-      producers.copyTo(new StreamProducers(to, PRODUCERS));
-    } catch (NoMemoryException full) {
-      freeBuilt(to);
-      throw full;
+    blocks.copyTo(to);
+    NameTable copies = new NameTable(to, ConsumerGroup.NAME).at(0, GROUPS);
+    ConsumerGroup copy = new ConsumerGroup(to);
+    for (int i = 0; i < groups.size(); i++) {
+      ConsumerGroup one = groupAt(i);
+      copy.at(copies.add(i, one.nameBytes(), one.nameOffset(), one.nameLength()));
+      one.copyTo(copy);
     }
+    producers.copyTo(new StreamProducers(to, PRODUCERS));
   }
 
   @Override
   public void freeParts() {
-    freeIn(overflow);
+    new StreamBlocks(overflow).free();
+    new StreamProducers(overflow, PRODUCERS).free();
+    NameTable table = new NameTable(overflow, ConsumerGroup.NAME).at(0, GROUPS);
+    ConsumerGroup one = new ConsumerGroup(overflow);
+    while (table.size() > 0) {
+      int last = table.size() - 1;
+      one.at(table.get(last)).free();
+      table.remove(last);
+    }
   }
 
   @Override
@@ -479,22 +449,5 @@ public final class StreamValue extends AggregateValue {
               default ->
                   from.each(groups.size(), i -> group.at(groups.relocate(i, from)).relocate(from));
             });
-  }
-
-  @Override
-  public void freeBuilt(OverflowBlocks built) {
-    freeIn(built);
-  }
-
-  private static void freeIn(OverflowBlocks in) {
-    new StreamBlocks(in).free();
-    new StreamProducers(in, PRODUCERS).free();
-    NameTable table = new NameTable(in, ConsumerGroup.NAME).at(0, GROUPS);
-    ConsumerGroup one = new ConsumerGroup(in);
-    while (table.size() > 0) {
-      int last = table.size() - 1;
-      one.at(table.get(last)).free();
-      table.remove(last);
-    }
   }
 }

@@ -1,7 +1,9 @@
 package io.hydrion.store.type;
 
 import io.hydrion.config.Settings;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
+import io.hydrion.store.ElementVisitor;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
@@ -49,6 +51,23 @@ public final class ValueDraft implements AggregateValue.Owner, AutoCloseable {
   @Override
   public Settings limits() {
     return limits;
+  }
+
+  /**
+   * Admits the next element. The draft of a large value must ask for each one.
+   *
+   * @throws NoMemoryException when there is no room for it
+   */
+  public void requireRoom(int bytes) {
+    partition.arena().slabs().requireRoom(bytes);
+  }
+
+  /** Returns a visitor that calls {@link #requireRoom} before it passes an element on. */
+  public ElementVisitor requiringRoom(ElementVisitor add) {
+    return (a, at, n) -> {
+      requireRoom(n);
+      add.visit(a, at, n);
+    };
   }
 
   /** The set under construction, initially empty. */

@@ -122,26 +122,11 @@ final class LinkedMembers {
     return true;
   }
 
-  /**
-   * Adds a member known to be absent, and makes it the current one.
-   *
-   * @throws NoMemoryException when there is no memory; nothing has changed then
-   */
+  /** Adds a member known to be absent, and makes it the current one. */
   void insert(ByteBuffer a, int off, int len, double score) {
     int block = newBlock(a, off, len, score);
-    try {
-      tree.insert(block);
-    } catch (NoMemoryException full) {
-      tree.freeMember(block);
-      throw full;
-    }
-    try {
-      table.insert(hash(a, off, len), HashTableLayout.FIXED_CELL_BYTES);
-    } catch (NoMemoryException full) {
-      tree.remove(block);
-      tree.freeMember(block);
-      throw full;
-    }
+    tree.insert(block);
+    table.insert(hash(a, off, len), HashTableLayout.FIXED_CELL_BYTES);
     table.setCell(block);
     address = block;
   }
@@ -172,12 +157,7 @@ final class LinkedMembers {
       return;
     }
     int fresh = newBlock(a, off, len, score);
-    try {
-      tree.insert(fresh);
-    } catch (NoMemoryException full) {
-      tree.freeMember(fresh);
-      throw full;
-    }
+    tree.insert(fresh);
     table.setCell(fresh);
     tree.remove(old);
     tree.freeMember(old);
@@ -189,16 +169,9 @@ final class LinkedMembers {
    * block.
    */
   private void move(ByteBuffer a, int off, int len, double score) {
-    double old = ScoredMember.score(bytes(), offset());
     tree.removeSought();
-    try {
-      ScoredMember.put(bytes(), offset(), score, a, off, len);
-      tree.insert(address);
-    } catch (NoMemoryException full) {
-      ScoredMember.put(bytes(), offset(), old, a, off, len);
-      tree.insert(address); // restores the old score; the removal freed space, so this cannot fail
-      throw full;
-    }
+    ScoredMember.put(bytes(), offset(), score, a, off, len);
+    tree.insert(address);
   }
 
   /** Removes the member last found by {@link #find}. */
@@ -306,32 +279,17 @@ final class LinkedMembers {
 
   // ---- the whole set
 
-  /**
-   * Fills this set, which must be empty.
-   *
-   * @throws NoMemoryException when there is no memory; the set is empty then
-   */
+  /** Fills this set, which must be empty. */
   void build(long members, ScoredSource source) {
     RankTreeBuilder builder = new RankTreeBuilder(tree, overflow, members);
-    int block = 0;
-    try {
-      while (source.next()) {
-        ByteBuffer a = source.bytes();
-        int member = source.offset();
-        int length = source.length();
-        block = newBlock(a, member, length, source.score());
-        builder.append(block);
-        table.insert(hash(a, member, length), HashTableLayout.FIXED_CELL_BYTES);
-        table.setCell(block);
-        block = 0;
-      }
-    } catch (NoMemoryException full) {
-      if (block != 0 && !builder.isAdded(block)) {
-        tree.freeMember(block);
-      }
-      builder.freeAll();
-      table.freeAll();
-      throw full;
+    while (source.next()) {
+      ByteBuffer a = source.bytes();
+      int member = source.offset();
+      int length = source.length();
+      int block = newBlock(a, member, length, source.score());
+      builder.append(block);
+      table.insert(hash(a, member, length), HashTableLayout.FIXED_CELL_BYTES);
+      table.setCell(block);
     }
   }
 

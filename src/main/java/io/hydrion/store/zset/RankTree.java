@@ -1,6 +1,5 @@
 package io.hydrion.store.zset;
 
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.DefragCursor;
 import io.hydrion.util.Buffers;
@@ -63,9 +62,6 @@ final class RankTree {
   // The path of the last tree search: the nodes from the top to the leaf, and the position in each.
   private final int[] path = new int[LEVELS_MAX];
   private final int[] places = new int[LEVELS_MAX];
-
-  private final int[] spares = new int[LEVELS_MAX + 1];
-  private int spareCount;
 
   // The tree's cursor: the current leaf, and the index of the current entry in it.
   private int leaf;
@@ -377,11 +373,7 @@ final class RankTree {
 
   // ---- growing
 
-  /**
-   * Adds an entry for a member whose block has been written but is not in the tree yet.
-   *
-   * @throws NoMemoryException when there is no memory; the tree is unchanged then
-   */
+  /** Adds an entry for a member whose block has been written but is not in the tree yet. */
   void insert(int address) {
     ByteBuffer block = overflow.chunk(address);
     double ofScore = ScoredMember.score(block, overflow.offset(address));
@@ -394,13 +386,12 @@ final class RankTree {
     }
     setTargetBlock(address, false);
     descend();
-    allocateSpares();
     int height = height();
     int node = path[height];
     ByteBuffer a = overflow.chunk(node);
     int at = overflow.offset(node);
     int i = places[height];
-    if (spareCount == 0) {
+    if (RankNode.count(a, at) < RankNode.capacity(a, at)) {
       put(a, at, i, entry);
       addSizes(height, 1);
     } else if (RankNode.capacity(a, at) < RankNode.LEAF_MAX) {
@@ -434,52 +425,16 @@ final class RankTree {
     overflow.free(address, RankNode.bytesAt(overflow.chunk(address), overflow.offset(address)));
   }
 
-  /** Preallocates the nodes that an insertion at the last search position needs for its splits. */
-  private void allocateSpares() {
-    spareCount = 0;
-    try {
-      int level = height();
-      for (; level >= 0; level--) {
-        ByteBuffer a = overflow.chunk(path[level]);
-        int at = overflow.offset(path[level]);
-        int capacity = RankNode.capacity(a, at);
-        if (RankNode.count(a, at) < capacity) {
-          return;
-        }
-        boolean inner = RankNode.isInner(a, at);
-        int max = inner ? RankNode.INNER_MAX : RankNode.LEAF_MAX;
-        spares[spareCount] = newNode(inner, Math.min(max, capacity * 2));
-        spareCount++;
-        if (capacity < max) {
-          return;
-        }
-      }
-      assert height() + 1 < LEVELS_MAX;
-      spares[spareCount] = newNode(true, SMALLEST_CAPACITY);
-      spareCount++;
-    } catch (NoMemoryException full) {
-      while (spareCount > 0) {
-        freeNode(spares[--spareCount]);
-      }
-      throw full;
-    }
-  }
-
-  /** Takes the next node that was preallocated for a split, in allocation order. */
-  private int takeSpare() {
-    int spare = spares[0];
-    System.arraycopy(spares, 1, spares, 0, --spareCount);
-    return spare;
-  }
-
   /** Replaces the tree's top node with a larger one. */
   private int grow(int level) {
     assert level == 0;
     int old = path[level];
-    int fresh = takeSpare();
     ByteBuffer a = overflow.chunk(old);
-    ByteBuffer b = overflow.chunk(fresh);
     int at = overflow.offset(old);
+    boolean inner = RankNode.isInner(a, at);
+    int max = inner ? RankNode.INNER_MAX : RankNode.LEAF_MAX;
+    int fresh = newNode(inner, Math.min(max, 2 * RankNode.capacity(a, at)));
+    ByteBuffer b = overflow.chunk(fresh);
     int bt = overflow.offset(fresh);
     int count = RankNode.count(a, at);
     RankNode.copy(a, at, 0, b, bt, 0, count);
@@ -495,7 +450,7 @@ final class RankTree {
     int count = RankNode.count(a, at);
     int next = RankNode.next(a, at);
     boolean appends = i == count && next == 0;
-    int right = takeSpare();
+    int right = newNode(false, RankNode.LEAF_MAX);
     ByteBuffer b = overflow.chunk(right);
     int bt = overflow.offset(right);
     int kept = appends ? count : count / 2;
@@ -531,7 +486,8 @@ final class RankTree {
     int rightSize = RankNode.total(r, overflow.offset(right));
     long separator = RankNode.entry(r, overflow.offset(right), 0);
     if (level < 0) {
-      int fresh = takeSpare();
+      assert height() + 1 < LEVELS_MAX;
+      int fresh = newNode(true, SMALLEST_CAPACITY);
       ByteBuffer a = overflow.chunk(fresh);
       int at = overflow.offset(fresh);
       RankNode.setSlot(a, at, 0, 0, left, leftSize);
@@ -553,7 +509,7 @@ final class RankTree {
       putChild(overflow.chunk(node), overflow.offset(node), i, separator, right, rightSize);
       addSizes(level, 1);
     } else {
-      int fresh = takeSpare();
+      int fresh = newNode(true, RankNode.INNER_MAX);
       ByteBuffer b = overflow.chunk(fresh);
       int bt = overflow.offset(fresh);
       int count = RankNode.count(a, at);

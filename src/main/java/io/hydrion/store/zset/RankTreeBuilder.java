@@ -1,6 +1,5 @@
 package io.hydrion.store.zset;
 
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.OverflowBlocks;
 import java.nio.ByteBuffer;
 
@@ -53,12 +52,7 @@ final class RankTreeBuilder {
     levels = level;
   }
 
-  /**
-   * Adds the next member, whose block has been written.
-   *
-   * @throws NoMemoryException when there is no memory; the caller must then call {@link #freeAll},
-   *     which also frees this member if {@link #isAdded}
-   */
+  /** Adds the next member, whose block has been written. */
   void append(int address) {
     ByteBuffer a = overflow.chunk(address);
     long entry = RankTree.entry(ScoredMember.score(a, overflow.offset(address)), address);
@@ -76,14 +70,7 @@ final class RankTreeBuilder {
     int count = RankNode.count(node, at);
     RankNode.setEntry(node, at, count, entry);
     RankNode.setCount(node, at, count + 1);
-    added = address;
     close(0, 1);
-  }
-
-  private int added;
-
-  boolean isAdded(int address) {
-    return added == address;
   }
 
   private void open(int level, long separator) {
@@ -129,15 +116,5 @@ final class RankTreeBuilder {
     current[level] = 0;
     done[level]++;
     close(above, totals[level]);
-  }
-
-  /** Frees everything built so far. */
-  void freeAll() {
-    for (int level = 0; level < levels; level++) {
-      if (current[level] != 0) {
-        tree.freeBelow(current[level]);
-      }
-    }
-    tree.freeAll();
   }
 }

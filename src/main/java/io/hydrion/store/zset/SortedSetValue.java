@@ -4,6 +4,7 @@ import static io.hydrion.config.Directives.ZSET_MAX_LISTPACK_ENTRIES;
 import static io.hydrion.config.Directives.ZSET_MAX_LISTPACK_VALUE;
 
 import io.hydrion.memory.NoMemoryException;
+import io.hydrion.memory.SlabAllocator.Promise;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
@@ -35,6 +36,9 @@ public final class SortedSetValue extends AggregateValue {
   private static final int HEAD = 2;
   private static final int PACKED_MEMBERS_MAX = 0xffff;
   private static final int PACKED_BYTES_MAX = 1 << 20;
+
+  /** About what the tree and the hash table take for each member. */
+  private static final int LINK_BYTES = 24;
 
   /** Receives members one by one; must not change the set. */
   @FunctionalInterface
@@ -262,12 +266,7 @@ public final class SortedSetValue extends AggregateValue {
     built.build(partition, partition.arena(), rootBytes());
     LinkedMembers into = new LinkedMembers(built, partition.seed());
     into.build(members, source);
-    try {
-      link(built);
-    } catch (NoMemoryException full) {
-      into.freeAll();
-      throw full;
-    }
+    link(built);
   }
 
   private ScoredSource packedSource() {
@@ -313,6 +312,7 @@ public final class SortedSetValue extends AggregateValue {
    *
    * @param longest the length of the longest member
    * @param bytes the total length of all members
+   * @throws NoMemoryException when there is no room for them; nothing has changed then
    */
   public void build(long members, long longest, long bytes, ScoredSource source) {
     long most = bytes + members * (Score.BYTES_MAX + Varint.size(longest));
@@ -330,9 +330,12 @@ public final class SortedSetValue extends AggregateValue {
       grew(members);
       return;
     }
-    link(members, source);
-    grew(members);
-    settle();
+    // The members are built in the shared arena, and then copied to their own.
+    try (Promise promise = partition.arena().slabs().promise(2 * (most + members * LINK_BYTES))) {
+      link(members, source);
+      grew(members);
+      settle();
+    }
   }
 
   // ---- removing
@@ -568,10 +571,5 @@ public final class SortedSetValue extends AggregateValue {
   @Override
   public boolean relocateParts(DefragCursor from) {
     return linked.relocate(from);
-  }
-
-  @Override
-  public void freeBuilt(OverflowBlocks built) {
-    new LinkedMembers(built, partition.seed()).freeAll();
   }
 }

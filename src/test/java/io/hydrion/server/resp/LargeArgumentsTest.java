@@ -35,6 +35,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class LargeArgumentsTest {
   private static final int MB = 1 << 20;
   private static final String OK = "+OK\r\n";
+  private static final String NOT_LOGGED =
+      "-OOM there is no memory to log the command's changes.\r\n";
   private static final String NO_MEMORY = "-" + NoMemoryException.WORK_ERROR + "\r\n";
 
   private final Random random = new Random(TestSeed.get());
@@ -292,7 +294,8 @@ class LargeArgumentsTest {
     client.call("DEL", "k");
     client.call("CONFIG", "SET", "work-memory", "8mb");
     assertThat(client.call("RESTORE", "k", "0", payload)).isEqualTo(NO_MEMORY);
-    assertThat(client.call("SET", "k", element.repeat(3))).isEqualTo(NO_MEMORY);
+    slabs().setLimit(() -> 24 * MB); // a restart holds a value beside its record
+    assertThat(client.call("SET", "k", element.repeat(3))).isEqualTo(NOT_LOGGED);
     assertThat(client.call("SET", "k", element)).isEqualTo(OK);
   }
 
@@ -302,7 +305,9 @@ class LargeArgumentsTest {
     for (int i = 0; i < 100; i++) {
       client.call("SADD", "s", value(100_000));
     }
-    assertThat(client.call("SPOP", "s", "70")).isEqualTo(NO_MEMORY);
+    long limit = slabs().activeBytes() + 5 * MB;
+    slabs().setLimit(() -> limit);
+    assertThat(client.call("SPOP", "s", "70")).isEqualTo(NOT_LOGGED);
     assertThat(client.call("SCARD", "s")).isEqualTo(":100\r\n");
   }
 

@@ -2,12 +2,8 @@ package io.hydrion.store.stream;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.hydrion.memory.NoMemoryException;
-import io.hydrion.memory.SlabAllocator;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ModelTest;
-import io.hydrion.store.OverflowBlocks;
-import io.hydrion.store.arena.Arena;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.util.Buffers;
@@ -103,57 +99,6 @@ class StreamModelTest extends ModelTest {
       groups.clear();
       pending.clear();
     }
-  }
-
-  @Test
-  void idempotentIdWithoutMemory_changesNothing_andAddsNoEntry() {
-    boolean[] isArmed = {false};
-    Runnable mayFail =
-        () -> {
-          if (isArmed[0] && random.nextInt(4) == 0) {
-            isArmed[0] = false;
-            throw new NoMemoryException("test");
-          }
-        };
-    long[] used = {0};
-    Arena arena =
-        new Arena(
-            new SlabAllocator(null),
-            bytes -> {
-              if (bytes > 0) {
-                mayFail.run();
-              }
-              used[0] += bytes;
-            });
-    OverflowBlocks overflow = new OverflowBlocks(partition, entry);
-    overflow.build(partition, arena, Long.BYTES);
-    StreamProducers producers = new StreamProducers(overflow, 0);
-    int[] entries = {0};
-    for (int i = 1; i <= 5000; i++) {
-      byte[] producer = Bytes.of("p" + random.nextInt(8));
-      byte[] id = Bytes.of("i" + i);
-      int before = entries[0];
-      isArmed[0] = true;
-      try {
-        producers.add(
-            new StreamProducers.NewId(producer, id, 100, 200),
-            i / 2,
-            0,
-            () -> {
-              mayFail.run();
-              entries[0]++;
-            });
-      } catch (NoMemoryException full) {
-        assertThat(entries[0]).isEqualTo(before);
-      }
-      isArmed[0] = false;
-      int found = producers.find(ByteBuffer.wrap(producer), 0, producer.length, id, 0, id.length);
-      assertThat(found != 0).isEqualTo(entries[0] > before);
-      assertThat(producers.exists()).isEqualTo(entries[0] > 0);
-    }
-    assertThat(producers.added()).isEqualTo(entries[0]).isBetween(1000L, 4000L);
-    producers.free();
-    assertThat(used[0]).isZero();
   }
 
   @ParameterizedTest

@@ -2,13 +2,9 @@ package io.hydrion.store.zset;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.hydrion.memory.NoMemoryException;
-import io.hydrion.memory.SlabAllocator;
 import io.hydrion.store.CountedSizes;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ModelTest;
-import io.hydrion.store.OverflowBlocks;
-import io.hydrion.store.arena.Arena;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.util.Buffers;
@@ -237,63 +233,5 @@ class SortedSetModelTest extends ModelTest {
       assertThat(set.countBelow(bound, true))
           .isEqualTo(items.stream().filter(x -> x.score <= bound).count());
     }
-  }
-
-  /** A failed allocation at any point of a change must leave the sorted set unchanged. */
-  @Test
-  @Integration
-  void change_refusedChangesNothing() {
-    boolean[] armed = {false};
-    Arena arena =
-        new Arena(
-            new SlabAllocator(null),
-            bytes -> {
-              if (bytes > 0 && armed[0] && random.nextInt(3) == 0) {
-                armed[0] = false; // fail only once, since a rollback reuses the blocks just freed
-                throw new NoMemoryException("test");
-              }
-            });
-    OverflowBlocks overflow = new OverflowBlocks(partition, entry);
-    overflow.build(partition, arena, LinkedMembers.ROOT_BYTES);
-    LinkedMembers members = new LinkedMembers(overflow, 42);
-    int refused = 0;
-    for (int i = 0; i < 200_000; i++) {
-      String member = "m" + random.nextInt(6000);
-      byte[] bytes = Bytes.of(member);
-      double score = score(3);
-      boolean found = members.find(ByteBuffer.wrap(bytes), 0, bytes.length);
-      assertThat(found).isEqualTo(model.containsKey(member));
-      armed[0] = true;
-      try {
-        if (random.nextInt(5) == 0) {
-          if (found) {
-            members.removeFound();
-            model.remove(member);
-          }
-        } else {
-          if (found) {
-            members.change(ByteBuffer.wrap(bytes), 0, bytes.length, score);
-          } else {
-            members.insert(ByteBuffer.wrap(bytes), 0, bytes.length, score);
-          }
-          model.put(member, score);
-        }
-      } catch (NoMemoryException full) {
-        refused++;
-      }
-      armed[0] = false;
-      if (i % 10_000 == 0) {
-        List<Item> all = new ArrayList<>();
-        for (ScoredSource source = members.source(); source.next(); ) {
-          all.add(
-              new Item(
-                  Buffers.string(source.bytes(), source.offset(), source.length()),
-                  source.score()));
-        }
-        assertThat(all).isEqualTo(sorted());
-        assertThat(members.size()).isEqualTo(all.size());
-      }
-    }
-    assertThat(refused).isGreaterThan(10_000);
   }
 }

@@ -6,7 +6,6 @@ import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.query.QueryRunner;
 import io.hydrion.memory.Budget;
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.search.index.IndexSnapshot;
 import io.hydrion.module.search.index.SegmentView;
 import io.hydrion.module.search.schema.DocumentAnalysis;
@@ -163,10 +162,7 @@ final class DocumentRemoval {
   private void delete(Request request, byte[] key) {
     Entry entry = new Entry().key(key, 0, key.length, request.keyspace().seed());
     if (isDocument(request, live, key) && request.db().write(entry)) {
-      if (request.propagation().isLogged()
-          && !request.worker().effects().tryReserve(key.length + 64L)) {
-        throw NoMemoryException.forWork(key.length);
-      }
+      request.worker().effects().requireRoom(key.length + 64L);
       request.db().delete(entry, "del");
       request.propagation().effect(2).word("DEL").bytes(key);
     }

@@ -113,12 +113,12 @@ final class TableChanges {
         .bytes(part);
   }
 
-  private static boolean tryReserveForLog(Request request, long bytes) {
-    return request.isReplaying() || request.worker().effects().tryReserve(bytes);
+  private static boolean hasRoomInLog(Request request, long bytes) {
+    return request.isReplaying() || request.worker().effects().hasRoom(bytes);
   }
 
-  private static void reserveForLog(Request request, long bytes) {
-    if (!tryReserveForLog(request, bytes)) {
+  private static void requireRoomInLog(Request request, long bytes) {
+    if (!hasRoomInLog(request, bytes)) {
       throw NoMemoryException.forWork(bytes);
     }
   }
@@ -152,14 +152,14 @@ final class TableChanges {
   }
 
   private static void storeAnySize(Request request, int key, Built built, boolean keepsExpiry) {
-    reserveForLog(request, built.loggedBytes());
+    requireRoomInLog(request, built.loggedBytes());
     set(request, key, built.table, keepsExpiry);
     log(request, key, keepsExpiry ? "REPLACE" : "NEW", built.parts.getFirst());
     built.parts.stream().skip(1).forEach(part -> log(request, key, "APPEND", part));
   }
 
   private static TableValue append(Request request, TableValue table, Part part) {
-    reserveForLog(request, part.bytes().length);
+    requireRoomInLog(request, part.bytes().length);
     return commit(request, table.with(part), part);
   }
 
@@ -168,7 +168,7 @@ final class TableChanges {
    * may not be freed.
    */
   private static void applyUpdate(Request request, TableValue table, Part part) {
-    reserveForLog(request, part.bytes().length);
+    requireRoomInLog(request, part.bytes().length);
     TableValue next = table.with(part);
     checkSize(request, next.bytes());
     commit(request, next, part);
@@ -185,7 +185,6 @@ final class TableChanges {
    * stream.
    */
   static void apply(Request request, RespWriter out) {
-    MemoryCheck.forArguments(request);
     if (request.is(2, "append")) {
       TableValue table = find(request);
       set(request, 1, table.with(table.decode(request.copy(3))), true);
@@ -248,7 +247,6 @@ final class TableChanges {
 
   static void insert(Request request, RespWriter out) {
     TableValue table = find(request);
-    MemoryCheck.forArguments(request);
     Rows rows = TableArguments.rows(request, table.schema());
     insert(request, table, table.decode(TableLog.insertion(rows)), rows.size());
     out.integer(rows.size());
@@ -486,7 +484,7 @@ final class TableChanges {
     }
     Optional<Built> whole =
         ifMemory(() -> withRowsSince(built, now.version(), firstRow, query))
-            .filter(all -> tryReserveForLog(request, all.loggedBytes()));
+            .filter(all -> hasRoomInLog(request, all.loggedBytes()));
     query.budget().releaseAll();
     whole.ifPresent(all -> storeAnySize(request, keyOf(request), all, true));
     return whole.isPresent();
@@ -527,7 +525,7 @@ final class TableChanges {
         (again, to, part) -> {
           TableValue now = find(again);
           if (part.isPresent()
-              && tryReserveForLog(again, part.get().bytes().length)
+              && hasRoomInLog(again, part.get().bytes().length)
               && now.hasOnlyGrownSince(table)) {
             relocateSparseGroup(again, append(again, now, part.get()), query, then);
           } else {

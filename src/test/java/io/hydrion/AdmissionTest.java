@@ -1,0 +1,128 @@
+package io.hydrion;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.testing.RawSocket;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.Transaction;
+import redis.clients.jedis.exceptions.JedisException;
+
+/** Tests that a server process finishes the work that it has begun, however large that is. */
+class AdmissionTest extends FullCacheFixture {
+  private static final String CACHE = " --maxmemory-policy allkeys-lru --maxmemory ";
+
+  @Test
+  void largeTransaction_ofAFullCache_commitsWhole() throws Exception {
+    start(true, "-Xmx768m", LOGGED + CACHE + "100mb");
+    write(120 * MB, 1000);
+    assertThat(setAll("k", 30_000, 1000)).hasSize(30_000).containsOnly("OK");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"aof", "wal"})
+  void scriptWhoseRecordTakesMostFreeMemory_finishes_andIsLoadedAgain(String format)
+      throws Exception {
+    String options = LOGGED + " --log-format " + format;
+    start(true, "-Xmx300m", options);
+    String digest;
+    try (Hydrion replica = startReplica()) {
+      client.eval("local v = ('x'):rep(1000) for i = 1, 100000 do redis.call('set', i, v) end");
+      digest = awaitSameKeys(replica);
+    }
+    assertThat(client.dbSize()).isEqualTo(100_000);
+    client.close();
+    process.destroyForcibly().waitFor();
+    start(true, "-Xmx300m", options);
+    assertThat(digest()).isEqualTo(digest);
+  }
+
+  /** The heaps are those that the launcher chooses for containers of 256 MB to 2 GB. */
+  @ParameterizedTest
+  @CsvSource({"64, 1000", "64, 100000", "300, 50", "300, 1000000", "1700, 100000"})
+  void transactionsOfGrowingSize_onAFullCache_applyWholeOrNotAtAll(int heap, int size)
+      throws Exception {
+    start(true, "-Xmx" + heap + "m", LOGGED + CACHE + "100%");
+    for (int i = 0; i < heap; i += 50) {
+      write(50 * MB, 10_000);
+    }
+    List<Boolean> commits = new ArrayList<>();
+    for (long bytes = 2 * MB; bytes < heap / 3L * MB; bytes += bytes / 2) {
+      int count = (int) (bytes / (size + 100));
+      boolean isCommitted = true;
+      try {
+        assertThat(setAll(bytes + ":", count, size)).hasSize(count).containsOnly("OK");
+      } catch (JedisException e) {
+        isCommitted = false;
+        assertThat(reconnect().keys(bytes + ":*")).isEmpty();
+      }
+      commits.add(isCommitted);
+    }
+    assertThat(commits).startsWith(true);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"SUBSCRIBE", "PSUBSCRIBE"})
+  void transactionWithManyMessages_reachesManySubscribers(String command) throws IOException {
+    start(true, "-Xmx85m", "");
+    List<RawSocket> subscribers = subscribe(command, "news");
+    publishAll("news");
+    for (RawSocket subscriber : subscribers) {
+      try (subscriber) {
+        for (int i = 0; i < 5000; i++) {
+          assertThat(subscriber.reply(60_000)).contains("m" + i);
+        }
+      }
+    }
+    assertThat(info("evicted_clients")).isZero();
+  }
+
+  @Test
+  void messagesThatCannotShareABuffer_closeSubscribers_butNotTheServer() throws IOException {
+    start(true, "-Xmx85m", "");
+    List<RawSocket> subscribers = subscribe("SUBSCRIBE", "a", "b");
+    publishAll("a", "b");
+    await().atMost(TIMEOUT).until(() -> info("evicted_clients") > 0);
+    for (RawSocket subscriber : subscribers) {
+      subscriber.close();
+    }
+  }
+
+  private List<Object> setAll(String prefix, int count, int size) {
+    try (Jedis writer = new Jedis("127.0.0.1", port, (int) TIMEOUT.toMillis())) {
+      Transaction transaction = writer.multi();
+      String value = "x".repeat(size);
+      for (int i = 0; i < count; i++) {
+        transaction.set(prefix + i, value);
+      }
+      return transaction.exec();
+    }
+  }
+
+  private List<RawSocket> subscribe(String... command) throws IOException {
+    List<RawSocket> subscribers = new ArrayList<>();
+    for (int i = 0; i < 1000; i++) {
+      subscribers.add(new RawSocket(port));
+      subscribers.getLast().send(command);
+      for (int confirmed = 1; confirmed < command.length; confirmed++) {
+        assertThat(subscribers.getLast().reply(60_000)).contains("subscribe");
+      }
+    }
+    return subscribers;
+  }
+
+  private void publishAll(String... channels) {
+    Transaction transaction = client.multi();
+    for (int i = 0; i < 5000; i++) {
+      transaction.publish(channels[i % channels.length], "m" + i);
+    }
+    assertThat(transaction.exec()).hasSize(5000).containsOnly(1000L);
+  }
+}
