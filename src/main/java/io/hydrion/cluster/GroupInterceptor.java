@@ -7,10 +7,8 @@ import io.hydrion.cluster.proxy.Proxy;
 import io.hydrion.cluster.proxy.ScatterGather;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.TopologyView;
-import io.hydrion.execution.CommandInterceptor;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.Worker;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.protocol.Errors;
@@ -33,13 +31,6 @@ final class GroupInterceptor extends ClusterInterceptor {
    */
   private static final String RECONNECT = Errors.CLUSTER_DOWN + " for this connection";
 
-  /**
-   * Marks a script that has begun on the primary, but holds no lock that keeps the node in that
-   * role.
-   */
-  private static final CommandInterceptor.Admission UNLOCKED =
-      new CommandInterceptor.Admission() {};
-
   private final ReplicationGroup group;
   private final ServerFlags flags;
 
@@ -57,10 +48,8 @@ final class GroupInterceptor extends ClusterInterceptor {
   @Override
   @Nullable String check(Request request, TopologyView view) {
     Session session = request.session();
-    if (session.isPrimary()) {
-      return null;
-    } else if (request.isNested()) {
-      return checkNested(request, view);
+    if (session.isPrimary() || request.isNested()) {
+      return null; // a role change waits for the locks of a transaction or script
     } else if (session.isSentinel()) {
       return group.isInformed()
               || request.suspension().isRetry()
@@ -69,7 +58,6 @@ final class GroupInterceptor extends ClusterInterceptor {
           : RECONNECT;
     }
     boolean serves = group.serves(view);
-    request.worker().admission = serves && request.worker().locks().held() == 0 ? UNLOCKED : null;
     if (!serves && settings.get(CLUSTER_WITNESS) && needsReplication(request)) {
       return WITNESS;
     } else if (!serves && failsHealthCheck(request)) {
@@ -92,21 +80,6 @@ final class GroupInterceptor extends ClusterInterceptor {
         && request.session().isRespClient()
         && cluster.hasJoined()
         && ReportedRole.isStalePrimary(cluster);
-  }
-
-  /**
-   * Rechecks that this node is the primary when a script takes its first shard lock. No later check
-   * is needed, because a role change waits for commands that hold locks.
-   */
-  private static @Nullable String checkNested(Request request, TopologyView view) {
-    Worker worker = request.worker();
-    if (worker.admission == UNLOCKED && worker.locks().held() != 0) {
-      if (!view.isSelf(view.topology().owner(0))) {
-        return Errors.READ_ONLY;
-      }
-      worker.admission = null;
-    }
-    return null;
   }
 
   /**

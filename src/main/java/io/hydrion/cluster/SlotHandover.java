@@ -6,6 +6,7 @@ import io.hydrion.execution.ServerContext;
 import java.util.BitSet;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
@@ -22,19 +23,20 @@ public final class SlotHandover {
   private final Cluster cluster;
   private final ServerContext context;
 
+  /** Handovers take turns, because the node holds only one set of slots. */
+  private final Semaphore turn = new Semaphore(1);
+
   SlotHandover(Cluster cluster, ServerContext context) {
     this.cluster = cluster;
     this.context = context;
   }
 
   /**
-   * Holds all commands on the given slots until {@link #end}, which the same thread must call.
-   * Returns when none of them is running.
+   * Holds all commands that may use the given slots until {@link #end}. Returns when none of them
+   * is running.
    */
   public void begin(BitSet slots) {
-    // First exclude scripts that may access undeclared keys: they could touch the migrating slots,
-    // and cannot be paused midway.
-    context.keyspace().locks().beginUndeclaredAccess();
+    turn.acquireUninterruptibly();
     cluster.hold(slots);
     context.keyspace().awaitRunningCommands();
   }
@@ -77,7 +79,7 @@ public final class SlotHandover {
    */
   public void end() {
     cluster.hold(new BitSet());
-    context.keyspace().locks().endUndeclaredAccess();
+    turn.release();
     context.pause().tryAgain();
   }
 }

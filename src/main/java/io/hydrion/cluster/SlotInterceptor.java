@@ -25,12 +25,11 @@ import org.jspecify.annotations.Nullable;
 /** Lets commands run only where their keys are, and redirects them otherwise. Thread-safe. */
 final class SlotInterceptor extends ClusterInterceptor {
   /**
-   * The topology view with which a script or transaction started, and the slot of its declared keys
-   * (negative if it has none).
+   * The topology view with which a script or transaction started.
    *
    * @param isProxied whether its client sees the cluster as one server
    */
-  private record Admitted(TopologyView view, int slot, boolean isProxied)
+  private record Admitted(TopologyView view, boolean isProxied)
       implements CommandInterceptor.Admission {}
 
   private final StoreCheck stores;
@@ -78,12 +77,13 @@ final class SlotInterceptor extends ClusterInterceptor {
   }
 
   /**
-   * Whether a command without keys must wait for the end of a handover, because the new owner would
-   * miss its changes, or its reply would be out of date.
+   * Whether a command that may use keys which it does not name must wait for the end of a handover,
+   * because the new owner would miss its changes, or its reply would be out of date.
    */
   private static boolean awaitsHandover(Request request, TopologyView view) {
     boolean[] awaits = {false};
     if (view.isHolding()) {
+      awaits[0] = request.hasFlag(CommandFlags.UNDECLARED_KEYS);
       boolean isForwarded = request.session().peer() == Session.Peer.NODE;
       request.forEachCommand(
           each ->
@@ -196,7 +196,7 @@ final class SlotInterceptor extends ClusterInterceptor {
     if (request.command().runsScript() || request.command().has(CommandFlags.LOCKS_QUEUED)) {
       Session session = request.session();
       boolean isProxied = proxy.serves(session) || session.peer() == Session.Peer.NODE;
-      request.worker().admission = isUp ? new Admitted(view, routing.slot(), isProxied) : null;
+      request.worker().admission = isUp ? new Admitted(view, isProxied) : null;
     }
     if (isUp && routing.slot() < 0 && needsSlotOwner(request, view)) {
       return "MOVED " + address(request.session(), 0, view.topology().owner(0));
@@ -257,23 +257,19 @@ final class SlotInterceptor extends ClusterInterceptor {
    * none.
    */
   private @Nullable String refuseCall(Request request, TopologyView current) {
-    Routing routing = new Routing(current);
-    request.route(routing);
     if (!(request.worker().admission instanceof Admitted admission)) {
-      boolean isUp = current.isUp() && cluster.hasLease();
-      return scriptError(request, decide(request, routing, isUp), routing.slot());
+      return refuseCall(request, current, current.isUp() && cluster.hasLease());
     } else if (admission.isProxied && missesOtherNodes(request, admission.view)) {
       return "ERR '%s' spans all shards of a cluster, so it cannot run in a script"
           .formatted(request.command().fullName());
     }
-    // Only the script's declared slot has been locked from the start; any other slot may have
-    // migrated since.
-    Node self = current.self();
-    if (routing.slot() == admission.slot || (self != null && !self.isPrimary())) {
-      routing = new Routing(admission.view);
-      request.route(routing);
-    }
-    return scriptError(request, decide(request, routing, true), routing.slot());
+    return refuseCall(request, admission.view, true);
+  }
+
+  private @Nullable String refuseCall(Request request, TopologyView view, boolean isUp) {
+    Routing routing = new Routing(view);
+    request.route(routing);
+    return scriptError(request, decide(request, routing, isUp), routing.slot());
   }
 
   /**

@@ -454,9 +454,6 @@ public final class AppendLogService implements AutoCloseable {
    */
   public boolean reload() {
     Keyspace keyspace = context.keyspace();
-    // Take the exclusive permit that scripts need for undeclared keys, so that no Lua function runs
-    // during the reload.
-    keyspace.locks().beginUndeclaredAccess();
     keyspace.locks().lock(keyspace.allShards());
     try {
       AppendLog current = log();
@@ -475,7 +472,6 @@ public final class AppendLogService implements AutoCloseable {
       return false;
     } finally {
       keyspace.locks().unlock(keyspace.allShards());
-      keyspace.locks().endUndeclaredAccess();
     }
   }
 

@@ -237,7 +237,7 @@ public final class DatasetLoader {
 
   private void restore(KeyspaceLoader by, Policy policy) {
     try {
-      functions.restore(by.functions(), policy, () -> {});
+      functions.restore(by.functions(), policy);
     } catch (InvalidScriptException e) {
       throw new RdbFormatException("Failed loading functions: " + e.getMessage());
     }

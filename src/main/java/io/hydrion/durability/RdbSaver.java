@@ -489,9 +489,6 @@ public final class RdbSaver implements AutoCloseable {
       return Reload.NOT_SAVED;
     }
     Keyspace keyspace = context.keyspace();
-    // Take the exclusive permit that scripts need for undeclared keys, so that no Lua function runs
-    // during the reload.
-    keyspace.locks().beginUndeclaredAccess();
     keyspace.locks().lock(keyspace.allShards());
     try {
       if (saves && !saveWithPermit()) {
@@ -508,7 +505,6 @@ public final class RdbSaver implements AutoCloseable {
       return Reload.NOT_LOADED;
     } finally {
       keyspace.locks().unlock(keyspace.allShards());
-      keyspace.locks().endUndeclaredAccess();
       snapshots.release();
     }
   }

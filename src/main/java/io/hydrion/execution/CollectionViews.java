@@ -92,7 +92,7 @@ public final class CollectionViews {
       hash = new HashValue(db, db.partition(entry), entry);
     }
     hash.open(db.partition(entry), entry);
-    long now = request.ignoresExpiry() ? Long.MIN_VALUE : worker.expiryMillis();
+    long now = request.ignoresExpiry() ? Long.MIN_VALUE : worker.nowMillis();
     hash.setNow(now, worker.context().flags().expiresKeys() || isHashWrite(), onExpiredField);
     return hash;
   }

@@ -38,9 +38,9 @@ public final class CommandExecutor {
   /*
    * Every command goes through these steps, in this order:
    *
-   *   1. Lock the shards of its keys (ShardLocks describes how deadlocks are avoided). If a short
-   *      wait is not enough, ShardBusyException makes the caller suspend the command. After any
-   *      wait, the clock is read again. RequestLocks decides which keys count as expired.
+   *   1. Lock the shards of its keys, or all shards if it may use other keys. If a short wait is
+   *      not enough, ShardBusyException makes the caller suspend the command. After any wait, the
+   *      clock is read again.
    *   2. Check under the locks that it may still run: a pause may have begun or a slot moved.
    *   3. Run the handler; time and count it.
    *   4. Append its effects to the journal, which thus has them in the order of the changes.
@@ -57,8 +57,8 @@ public final class CommandExecutor {
    *
    *   run       a client's command. A single shard's lock is kept for the next command.
    *             GET and MGET are first tried without locks (OptimisticReader).
-   *   runNested a command nested in another (EXEC, scripts): under its locks, in its record;
-   *             further locks are taken as needed. The outer command unlocks, and does the rest.
+   *   runNested a command nested in another (EXEC, scripts): under its locks, in its record.
+   *             The outer command unlocks, and does the rest.
    *   serve     the command of a blocked client, run again because a key has become ready.
    *   finish    a command whose client has waited for background work.
    *   offload   a command that may take long, on a thread of its own.
@@ -188,7 +188,7 @@ public final class CommandExecutor {
     if (current == null || request.session().isPrimary()) {
       return null;
     }
-    worker.locks().holdAll(shards(worker, request), false);
+    worker.locks().holdAll(namedShards(worker, request));
     try {
       return current.refuse(request);
     } finally {
@@ -235,8 +235,8 @@ public final class CommandExecutor {
       return runUnderMany(worker, request, restrictions);
     }
     int shard = request.locks().shardOfKey(1);
-    yieldToWaiters(request, 1L << shard, false);
-    request.locks().lockOne(shard);
+    yieldToWaiters(request, 1L << shard);
+    locks.hold(shard);
     if (command.has(CommandFlags.FOLLOWS_LINKS) && request.locks().mayFollowDistantLinks()) {
       return runUnderMany(worker, request, restrictions);
     }
@@ -261,14 +261,8 @@ public final class CommandExecutor {
     }
     HeldLocks locks = worker.locks();
     long shards = shards(worker, request);
-    boolean usesUndeclaredKeys = request.hasFlag(CommandFlags.UNDECLARED_KEYS);
-    yieldToWaiters(request, shards, usesUndeclaredKeys);
-    request.locks().lockAll(shards, usesUndeclaredKeys);
-    boolean excludesLongCommands = usesUndeclaredKeys && request.suspension().mayOffload();
-    if (excludesLongCommands && !longCommands.tryExclude()) {
-      locks.release();
-      return beginLongBatch(worker, request);
-    }
+    yieldToWaiters(request, shards);
+    request.locks().lockAll(shards);
     try {
       if (serverFlags.restrictions() != restrictions || hasBecomeLong(request)) {
         return Outcome.CHECK_AGAIN;
@@ -277,9 +271,6 @@ public final class CommandExecutor {
       }
       runner.invoke(worker, request, handlers[request.command().id()], worker.out());
     } finally {
-      if (excludesLongCommands) {
-        longCommands.endExclusion();
-      }
       locks.release();
     }
     settle(worker);
@@ -287,11 +278,10 @@ public final class CommandExecutor {
   }
 
   /** Lets those go first who have waited longer for the command's locks. */
-  private void yieldToWaiters(Request request, long shards, boolean usesUndeclaredKeys) {
+  private void yieldToWaiters(Request request, long shards) {
     if (!request.isReplaying()) {
       boolean isQuick = request.command().isConstantTime();
-      shardLocks.yieldToWaiters(
-          shards, usesUndeclaredKeys, isQuick, request.session().waiting().lockWaiter());
+      shardLocks.yieldToWaiters(shards, isQuick, request.session().waiting().lockWaiter());
     }
   }
 
@@ -334,8 +324,15 @@ public final class CommandExecutor {
     }
   }
 
-  /** The shards that a command needs; for EXEC those of the queued commands and watched keys. */
+  /** The shards that a command locks in order to run. */
   private long shards(Worker worker, Request request) {
+    return request.hasFlag(CommandFlags.UNDECLARED_KEYS)
+        ? context.keyspace().allShards()
+        : namedShards(worker, request);
+  }
+
+  /** The shards of a command's keys; for EXEC those of the queued commands and watched keys. */
+  private long namedShards(Worker worker, Request request) {
     Transaction transaction = request.session().transaction();
     return transaction != null && request.command().has(CommandFlags.LOCKS_QUEUED)
         ? Transactions.shards(worker, request.session(), transaction)
@@ -349,10 +346,7 @@ public final class CommandExecutor {
    * @param request the nested command, from {@link Worker#beginNested}
    */
   public void runNested(Worker worker, Request request, RespWriter out) {
-    long missing = request.locks().shardSet() & ~worker.locks().held();
-    if (missing != 0) {
-      worker.locks().holdMore(missing);
-    }
+    request.locks().checkHeld(request.locks().shardSet());
     if (request.command().has(CommandFlags.DENYOOM) && !worker.isReplaying()) {
       context.reclaim().get().assistNested(request);
     }
@@ -396,7 +390,7 @@ public final class CommandExecutor {
     try {
       request.point(waiter.command, waiter.session);
       request.suspension().setRetry();
-      request.locks().lockAll(waiter.shardSet, false);
+      request.locks().lockAll(waiter.shardSet);
       synchronized (waiter) {
         return waiter.isDone ? null : retry(worker, request, waiter);
       }
@@ -446,9 +440,8 @@ public final class CommandExecutor {
       Suspension.Continuation continuation) {
     try {
       boolean onlyReplies = continuation == Suspension.Continuation.REPLIES;
-      request
-          .locks()
-          .lockAll(shards, !onlyReplies && request.hasFlag(CommandFlags.UNDECLARED_KEYS));
+      boolean locksAll = !onlyReplies && request.hasFlag(CommandFlags.UNDECLARED_KEYS);
+      request.locks().lockAll(locksAll ? context.keyspace().allShards() : shards);
       String error =
           onlyReplies ? null : readmit(request, continuation == Suspension.Continuation.WRITES);
       CommandHandler handler =
@@ -500,10 +493,9 @@ public final class CommandExecutor {
   private @Nullable String lockOffloaded(
       Worker worker, Request request, @Nullable LockWaiter waiter) {
     long shards = shards(worker, request);
-    boolean usesUndeclaredKeys = request.hasFlag(CommandFlags.UNDECLARED_KEYS);
     try {
-      shardLocks.yieldToWaiters(shards, usesUndeclaredKeys, false, waiter);
-      request.locks().lockAll(shards, usesUndeclaredKeys);
+      shardLocks.yieldToWaiters(shards, false, waiter);
+      request.locks().lockAll(shards);
     } catch (ShardBusyException busy) {
       if (serverFlags.isBusy()) {
         return serverFlags.busyError();
@@ -588,9 +580,7 @@ public final class CommandExecutor {
       return;
     }
     context.reclaim().get().assist(worker, request.byteCount());
-    worker
-        .locks()
-        .awaitAll(request.locks().shardSet(), request.hasFlag(CommandFlags.UNDECLARED_KEYS));
+    worker.locks().awaitAll(shards(worker, request));
     try {
       if (stores.isUsed()) {
         worker.storeRules().begin(request);
@@ -622,7 +612,6 @@ public final class CommandExecutor {
    */
   public void begin(Worker worker, int shard) {
     worker.locks().awaitAll(1L << shard);
-    worker.limitExpiry();
     worker.effects().begin();
   }
 

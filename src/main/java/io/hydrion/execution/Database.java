@@ -271,9 +271,7 @@ public final class Database implements AggregateValue.Owner {
 
   /** Whether a record that still exists has expired. */
   public boolean isExpired(Entry entry) {
-    return entry.hasExpiry()
-        && entry.expireAt() <= worker.expiryMillis()
-        && !request.ignoresExpiry();
+    return entry.hasExpiry() && entry.expireAt() <= worker.nowMillis() && !request.ignoresExpiry();
   }
 
   /** The type of a key's value; null when there is none. */

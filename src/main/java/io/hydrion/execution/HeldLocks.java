@@ -21,12 +21,6 @@ public final class HeldLocks {
   private long set;
   private long acquisitions;
 
-  /**
-   * Whether this thread holds the permit for undeclared keys, which lets a running command lock
-   * further shards.
-   */
-  private boolean hasUndeclaredPermit;
-
   HeldLocks(Keyspace keyspace, Worker worker) {
     this.keyspace = keyspace;
     this.worker = worker;
@@ -53,28 +47,12 @@ public final class HeldLocks {
   /**
    * Locks these shards and releases all others.
    *
-   * @param mayUseUndeclaredKeys whether the command may need further shards for undeclared keys
-   *     ({@link #holdMore})
    * @throws ShardBusyException if a short wait was not enough; no lock is held then
    */
-  public void holdAll(long shards, boolean mayUseUndeclaredKeys) {
+  public void holdAll(long shards) {
     release();
-    // The thread already has the permit for undeclared keys while it reloads the append log.
-    if (mayUseUndeclaredKeys && !locks.hasUndeclaredAccess()) {
-      if (!locks.tryBeginUndeclaredAccess()) {
-        locks.beginUndeclaredAccessBriefly();
-        worker.readClock();
-      }
-      hasUndeclaredPermit = true;
-      locks.setUndeclaredMillis(worker.nowMillis());
-    }
     if (!locks.tryLock(shards)) {
-      try {
-        locks.lockBriefly(shards);
-      } catch (ShardBusyException busy) {
-        release();
-        throw busy;
-      }
+      locks.lockBriefly(shards);
       worker.readClock();
     }
     set = shards;
@@ -87,38 +65,14 @@ public final class HeldLocks {
    * @throws ShardBusyException on an event loop or timer, if a short wait was not enough
    */
   public void awaitAll(long shards) {
-    awaitAll(shards, false);
-  }
-
-  /** Locks shards like {@link #holdAll}, but waits like {@link #awaitAll(long)}. */
-  public void awaitAll(long shards, boolean mayUseUndeclaredKeys) {
     try {
-      holdAll(shards, mayUseUndeclaredKeys);
+      holdAll(shards);
     } catch (ShardBusyException busy) {
       if (NonBlockingThreads.isCurrent()) {
         throw busy;
       }
-      LockWaiter.retry(busy, () -> holdAll(shards, mayUseUndeclaredKeys));
+      LockWaiter.retry(busy, () -> holdAll(shards));
       worker.readClock();
-    }
-  }
-
-  /**
-   * Also locks these shards, which a running command has turned out to need.
-   *
-   * @throws IllegalStateException if it may not take further locks
-   */
-  public void holdMore(long shards) {
-    long missing = shards & ~held();
-    if (missing != 0) {
-      if (!locks.hasUndeclaredAccess()) {
-        throw new IllegalStateException("keys that are not locked");
-      }
-      if (!locks.tryLock(missing)) {
-        locks.lockUndeclared(missing);
-        worker.readClockAfterWait();
-      }
-      set |= missing;
     }
   }
 
@@ -156,10 +110,6 @@ public final class HeldLocks {
     if (shards != 0) {
       set = 0;
       locks.unlock(shards);
-    }
-    if (hasUndeclaredPermit) {
-      hasUndeclaredPermit = false;
-      locks.endUndeclaredAccess();
     }
   }
 }

@@ -17,23 +17,17 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs commands that may take long, above all scripts with loops, on threads of their own. Their
- * clients wait meanwhile; all others are served as usual. Thread-safe.
+ * Runs commands that may take long, such as MIGRATE and scripts with loops, on threads of their
+ * own. Their clients wait meanwhile; all others are served as usual. Thread-safe.
  */
 public final class LongCommands {
   /*
-   * Commands that may access undeclared keys run one at a time anyway (see ShardLocks), so they get
-   * a single dedicated thread. Several threads would only wake each other up, which costs more than
-   * most scripts. A batch that has to wait for a lock or a pause gives its thread back meanwhile.
-   *
-   * A short command with undeclared keys normally runs on its event loop. It cannot be suspended
-   * halfway, so it must not need a shard that a long command holds. It therefore excludes long
-   * commands while it runs, and is offloaded itself if one is already running. Each side first
-   * announces itself and then looks for the other, so at least one of them notices.
+   * Commands that may access undeclared keys lock all shards, so they run one at a time and share a
+   * single thread. Several threads would only wake each other up, which costs more than most
+   * scripts. A batch that has to wait for a lock or a pause gives its thread back meanwhile.
    */
   /**
    * The number of long commands that may run at once; the rest are queued. Each client runs at most
@@ -59,19 +53,12 @@ public final class LongCommands {
    */
   private static final int JOINED_MAX = 64 * 1024;
 
-  /** How often a long command checks whether an event loop still excludes it. */
-  private static final long EXCLUDED_NANOS = 20_000;
-
   private final ServerContext context;
   private final CommandExecutor executor;
   private final ThreadPoolExecutor threads = threads("hydrion-long-", THREADS);
   private final ThreadPoolExecutor undeclaredKeysThread = threads("hydrion-undeclared-", 1);
   private final WorkerPool workers;
-  private final AtomicInteger running = new AtomicInteger();
   private final AtomicInteger batches = new AtomicInteger();
-
-  /** Written only by the thread that has the permit for undeclared keys. */
-  private volatile boolean isExcluded;
 
   LongCommands(ServerContext context, CommandExecutor executor, WorkerPool workers) {
     this.context = context;
@@ -266,27 +253,8 @@ public final class LongCommands {
     }
   }
 
-  /**
-   * Keeps long commands from starting, until {@link #endExclusion}. The caller has the permit for
-   * undeclared keys.
-   *
-   * @return false if a long command is already running
-   */
-  boolean tryExclude() {
-    isExcluded = true;
-    if (running.get() > 0) {
-      isExcluded = false;
-      return false;
-    }
-    return true;
-  }
-
   boolean hasBatches() {
     return batches.get() > 0;
-  }
-
-  void endExclusion() {
-    isExcluded = false;
   }
 
   private void run(Batch batch) {
@@ -342,13 +310,9 @@ public final class LongCommands {
     worker.out().setResp3(session.isResp3());
     Request request = worker.request();
     request.point(batch.commands.get(batch.next), session);
-    running.incrementAndGet();
     try {
       if (context.keyspace().stores().isUsed()) {
         worker.storeRules().prefetch(request);
-      }
-      while (isExcluded) {
-        LockSupport.parkNanos(EXCLUDED_NANOS);
       }
       batch.addReply(
           worker,
@@ -362,11 +326,7 @@ public final class LongCommands {
       }
     } finally {
       session.activity().addCommands(worker.commandsInBatch());
-      try {
-        worker.end();
-      } finally {
-        running.decrementAndGet();
-      }
+      worker.end();
     }
   }
 

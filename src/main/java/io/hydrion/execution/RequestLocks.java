@@ -5,7 +5,6 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
-import io.hydrion.store.Shard;
 import io.hydrion.store.ShardBusyException;
 import io.hydrion.store.catalog.Catalog;
 import io.hydrion.util.ByteKey;
@@ -46,65 +45,19 @@ public final class RequestLocks {
   }
 
   /**
-   * Takes the lock with which a single-key command runs.
+   * Takes the locks with which a command runs, unless it has a single key and has not waited. The
+   * clock must not be read between this and its handler.
    *
    * @throws ShardBusyException if the command has to wait; no lock is held then
    */
-  void lockOne(int shard) {
-    worker.locks().hold(shard);
-    yieldToOlderScript();
-  }
-
-  /**
-   * Takes the locks with which any other command runs, and one that has waited. The clock must not
-   * be read between this and its handler.
-   *
-   * @throws ShardBusyException if the command has to wait; no lock is held then
-   */
-  void lockAll(long shards, boolean usesUndeclaredKeys) {
-    worker.locks().holdAll(shards, usesUndeclaredKeys);
+  void lockAll(long shards) {
+    worker.locks().holdAll(shards);
     // For other commands, the time at which their batch began is recent enough.
-    if (usesUndeclaredKeys
-        || request.command().has(CommandFlags.LOCKS_QUEUED)
+    if (request.command().has(CommandFlags.LOCKS_QUEUED)
         || request.suspension().isRetry()
         || worker.isOffloaded()) {
       worker.readClock();
     }
-    yieldToOlderScript();
-  }
-
-  /**
-   * A script sees the keys as of its start, but may lock their shards later, so nothing expires for
-   * a command that comes in between. A command waits if it would then see a named key alive for too
-   * long.
-   */
-  private void yieldToOlderScript() {
-    if (!worker.limitExpiry() || request.ignoresExpiry()) {
-      return;
-    }
-    boolean[] isDue = {false};
-    request.route((command, i) -> isDue[0] |= mayBeDue(command.key(i, new Entry())));
-    if (isDue[0]) {
-      worker.locks().release();
-      throw request.keyspace().locks().permitBusy();
-    }
-  }
-
-  /** Like {@link #yieldToOlderScript}, for a caller that locks a key and waits by itself. */
-  public boolean mustYieldToOlderScript(Entry key) {
-    return worker.limitExpiry() && mayBeDue(key);
-  }
-
-  /** Looks into all databases, because transactions, scripts, MOVE and COPY reach other ones. */
-  private boolean mayBeDue(Entry key) {
-    Shard shard = request.keyspace().shardOfSlot(key.slot());
-    for (int i = 0; shard.isHeld() && i < request.keyspace().databases(); i++) {
-      Partition partition = shard.partition(i);
-      if (partition != null && partition.mayBeDue(key, worker.nowMillis())) {
-        return true;
-      }
-    }
-    return false;
   }
 
   /**
@@ -119,7 +72,7 @@ public final class RequestLocks {
       return task.get();
     }
     try {
-      worker.locks().holdAll(request.keyspace().allShards(), true);
+      worker.locks().holdAll(request.keyspace().allShards());
     } catch (ShardBusyException busy) {
       ServerFlags flags = worker.context().flags();
       throw flags.isBusy() ? new CommandError(flags.busyError()) : busy;
@@ -163,12 +116,18 @@ public final class RequestLocks {
    */
   public void beginStep(int shard) {
     if (worker.isNested()) {
-      worker.locks().holdMore(1L << shard);
+      checkHeld(1L << shard);
     } else if (!request.keyspace().shard(shard).tryLock()) {
       request.keyspace().locks().lockOrDefer(1L << shard);
       worker.readClock();
     }
-    worker.limitExpiry();
+  }
+
+  /** Checks that the transaction or script around a nested command has locked these shards. */
+  void checkHeld(long shards) {
+    if ((shards & ~worker.locks().held()) != 0) {
+      throw new IllegalStateException("keys that are not locked");
+    }
   }
 
   /**
@@ -187,20 +146,16 @@ public final class RequestLocks {
   }
 
   /**
-   * Locks and returns a key that another key's value refers to, without looking it up. Call this
-   * before the command changes anything.
+   * Returns a key that another key's value refers to, without looking it up. Call this before the
+   * command changes anything.
    *
    * @throws CommandError if the server's first cross-slot reference was created after the command
    *     took its locks
    */
   public Entry linkedKey(ByteKey name) {
     Entry entry = new Entry().key(name.bytes(), 0, name.bytes().length, request.keyspace().seed());
-    Shard shard = request.keyspace().shardOfSlot(entry.slot());
-    if (!shard.isHeld()) {
-      if (!request.keyspace().locks().hasUndeclaredAccess()) {
-        throw new CommandError("TRYAGAIN The key has just been linked to another one");
-      }
-      worker.locks().holdMore(1L << shard.index());
+    if (!request.keyspace().shardOfSlot(entry.slot()).isHeld()) {
+      throw new CommandError("TRYAGAIN The key has just been linked to another one");
     }
     return entry;
   }

@@ -16,7 +16,6 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.security.audit.LogTags;
-import io.hydrion.store.ShardLocks;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -68,9 +67,6 @@ public final class Worker implements MessageSender {
   private @Nullable Request servingRequest;
   private @Nullable RespWriter servingOut;
   private long nowMillis;
-
-  /** The time at which keys count as expired; see {@link #expiryMillis}. */
-  private long expiryMillis;
 
   /**
    * The time in microseconds that all commands of the current script or transaction see, or 0 until
@@ -284,43 +280,7 @@ public final class Worker implements MessageSender {
   public void readClock() {
     if (depth == 0) {
       nowMillis = context.clock().millis();
-      expiryMillis = nowMillis;
     }
-  }
-
-  /**
-   * Reads the clock after a script has waited for a further shard, so that the TTLs which it sets
-   * start when it really runs.
-   */
-  void readClockAfterWait() {
-    long now = context.clock().millis();
-    if (now > nowMillis + 1) {
-      nowMillis = now;
-      nestedMicros = 0;
-    }
-  }
-
-  /**
-   * The time at which keys count as expired, in ms since the epoch. Unlike {@link #nowMillis}, it
-   * never advances within a script, so no key expires between two of its commands.
-   */
-  public long expiryMillis() {
-    return expiryMillis;
-  }
-
-  /**
-   * Keeps the keys alive that another thread's script may still lock, until the clock is read. Call
-   * this after locking a shard.
-   *
-   * @return whether keys may now outlive their time
-   */
-  boolean limitExpiry() {
-    if (depth == 0) {
-      ShardLocks shardLocks = context.keyspace().locks();
-      long script = shardLocks.undeclaredMillis();
-      expiryMillis = script >= nowMillis || shardLocks.hasUndeclaredAccess() ? nowMillis : script;
-    }
-    return expiryMillis < nowMillis;
   }
 
   // ---- running a client's batch

@@ -150,7 +150,7 @@ public final class Failover {
   /** Waits for a replica that has all changes; null when there is none in time. */
   private @Nullable Replica await(@Nullable Replica target, long timeoutMillis, boolean isForced) {
     long began = clock.millis();
-    replication.context().keyspace().awaitAdmittedCommands();
+    replication.context().keyspace().awaitRunningCommands();
     pause.awaitModuleWrites();
     replicas.askAll();
     long asked = replication.history().offset();

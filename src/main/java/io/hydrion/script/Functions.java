@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The function libraries that FCALL runs. A thread that changes or lists them, or runs a function,
- * holds the exclusive permit for undeclared keys; other threads only read. Thread-safe.
+ * holds the locks of all shards; other threads only read. Thread-safe.
  */
 public final class Functions {
   /*
@@ -162,16 +162,14 @@ public final class Functions {
    *
    * @param replaces whether it may replace a library with the same name
    * @param isLimited whether it has to be loaded within a few seconds
-   * @param beforeChange runs when the code has been evaluated, before the library is added
    * @return its name
    */
-  public String load(byte[] code, boolean replaces, boolean isLimited, Runnable beforeChange)
+  public String load(byte[] code, boolean replaces, boolean isLimited)
       throws InvalidScriptException {
     State current = state;
     Set<String> taken = replaces ? Set.of() : current.libraries.keySet();
     try {
       FunctionLibrary library = read(current, code, taken, isLimited);
-      beforeChange.run();
       current.add(List.of(library));
       return library.name();
     } finally {
@@ -220,21 +218,17 @@ public final class Functions {
     state = new State();
   }
 
-  /**
-   * Adds all of the given libraries or none. {@code beforeChange} runs after their code has been
-   * evaluated, before they are added.
-   */
-  public void restore(List<byte[]> codes, Policy policy, Runnable beforeChange)
-      throws InvalidScriptException {
+  /** Adds all of the given libraries or none. */
+  public void restore(List<byte[]> codes, Policy policy) throws InvalidScriptException {
     State target = policy == Policy.FLUSH ? new State() : state;
     try {
-      restore(target, codes, policy, beforeChange);
+      restore(target, codes, policy);
     } finally {
       target.forgetUnusedData();
     }
   }
 
-  private void restore(State target, List<byte[]> codes, Policy policy, Runnable beforeChange)
+  private void restore(State target, List<byte[]> codes, Policy policy)
       throws InvalidScriptException {
     Map<String, FunctionLibrary> added = new LinkedHashMap<>();
     for (byte[] code : codes) {
@@ -246,7 +240,6 @@ public final class Functions {
         throw new InvalidScriptException("Library " + name + " already exists");
       }
     }
-    beforeChange.run();
     target.add(added.values());
     state = target;
   }

@@ -249,7 +249,7 @@ final class RunningScripts {
 
   /**
    * Returns the script that an operator is after: the longest-running one. Among slow scripts, one
-   * that can be killed comes first, since the others may only be waiting for its shards.
+   * that can be killed comes first.
    */
   private @Nullable ScriptRun suspect() {
     return running().stream()

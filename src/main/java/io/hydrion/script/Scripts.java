@@ -27,10 +27,9 @@ import org.jspecify.annotations.Nullable;
 /** Stores and runs EVAL scripts. Thread-safe. */
 public final class Scripts {
   /*
-   * A script runs under the locks of the keys that its call declares. Unless its source proves that
-   * it touches no others, it also holds the exclusive permit to lock additional shards
-   * (ShardLocks). Such scripts run one at a time, but concurrently with all other commands. A
-   * potentially slow script runs on its own thread (CommandFlags.LONG). Both are flags of the call,
+   * If its source proves that a script touches only the keys that its call declares, it runs under
+   * their locks. Any other script locks all shards (CommandFlags.UNDECLARED_KEYS). A potentially
+   * slow script runs on its own thread (CommandFlags.LONG). Both are flags of the call,
    * derived from the script's source. The analysis only guesses the time: every script is watched, and
    * one that turns out to be slow before its first effect starts over on a thread of its own.
    *

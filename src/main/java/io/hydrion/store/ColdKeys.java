@@ -619,11 +619,6 @@ public final class ColdKeys {
     return absent(entry.slot) > 0 && filter.mayContain(keyOf(entry).digest());
   }
 
-  /** Whether any disk-only key may have an expiry. */
-  boolean hasDeadlines() {
-    return hasDeadlines;
-  }
-
   /**
    * Reads the stub (metadata) of a disk-only key without adding it to memory. Returns null if the
    * key is not on disk.

@@ -85,19 +85,8 @@ public final class Keyspace {
   }
 
   /**
-   * Waits for the commands that were admitted before a pause began, including a script that has not
-   * locked a shard yet. Later commands see the pause once they have their locks. The caller must
-   * hold no lock.
-   */
-  public void awaitAdmittedCommands() {
-    locks().beginUndeclaredAccess();
-    locks().endUndeclaredAccess();
-    awaitRunningCommands();
-  }
-
-  /**
    * Waits for all running commands to finish by locking each shard once. They may have been
-   * admitted before their slots moved away.
+   * admitted before a pause began, or before their slots moved away.
    */
   public void awaitRunningCommands() {
     for (int i = 0; i < shardCount(); i++) {

@@ -500,15 +500,6 @@ public final class Partition {
     return disk != null ? disk.readAbsent(entry) : null;
   }
 
-  /** Whether a key or one of its fields may have expired by a time. This does not read the disk. */
-  public boolean mayBeDue(Entry entry, long millis) {
-    if (findInMemory(entry)) {
-      return Math.min(entry.expireAt(), entry.fieldsExpireAt()) <= millis;
-    }
-    ColdKeys disk = cold;
-    return disk != null && disk.hasDeadlines() && disk.mayBeAbsent(entry);
-  }
-
   /** Looks up a key like {@link #find}, but ignores keys that are only on disk. */
   public boolean findInMemory(Entry entry) {
     assert shard.isHeld();

@@ -10,7 +10,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -102,10 +101,6 @@ public final class Shard {
    */
   public void lock() {
     assert isHeld() || !NonBlockingThreads.isCurrent() : "this thread must not wait for a shard";
-    awaitLock();
-  }
-
-  void awaitLock() {
     ShardLock taken;
     do {
       taken = lock;
@@ -131,12 +126,8 @@ public final class Shard {
    */
   @CheckReturnValue
   public boolean tryLockBriefly() {
-    return tryLock() || tryLockBriefly(() -> false);
-  }
-
-  boolean tryLockBriefly(BooleanSupplier givesUp) {
     ShardLock taken = lock;
-    return taken.tryLockBriefly(givesUp) && keep(taken);
+    return (taken.tryLock() || taken.tryLockBriefly()) && keep(taken);
   }
 
   /**

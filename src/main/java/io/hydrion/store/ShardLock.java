@@ -10,7 +10,6 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.AbstractQueuedSynchronizer;
-import java.util.function.BooleanSupplier;
 
 /**
  * The reentrant lock shared by a stripe of adjacent shards. It is also a sequence lock: its {@link
@@ -39,9 +38,6 @@ public final class ShardLock extends AbstractQueuedSynchronizer {
    * The longest time for which a thread waits before it leaves the waiting to a {@link LockWaiter}.
    */
   private static final long SHORT_WAIT_NANOS = 1_000_000;
-
-  /** How often a thread checks during a short wait whether it must give up. */
-  private static final long CHECK_INTERVAL_NANOS = 50_000;
 
   /** A bit mask of the shards that share this lock. */
   final long shards;
@@ -132,27 +128,18 @@ public final class ShardLock extends AbstractQueuedSynchronizer {
   /**
    * Waits for the lock for a short time. Does not wait at all if the current holder has already
    * outlasted another thread's wait, so one long hold costs all threads together a single wait.
-   *
-   * @param givesUp ends the wait early
    */
   @CheckReturnValue
-  boolean tryLockBriefly(BooleanSupplier givesUp) {
+  boolean tryLockBriefly() {
     long hold = version();
     if (hold == longHold) {
       return tryLock();
+    } else if (tryLock(SHORT_WAIT_NANOS)) {
+      return true;
+    } else if (hold % 2 != 0) {
+      longHold = hold;
     }
-    long since = System.nanoTime();
-    while (!tryLock(CHECK_INTERVAL_NANOS)) {
-      if (givesUp.getAsBoolean()) {
-        return false;
-      } else if (System.nanoTime() - since >= SHORT_WAIT_NANOS) {
-        if (hold % 2 != 0) {
-          longHold = hold;
-        }
-        return false;
-      }
-    }
-    return true;
+    return false;
   }
 
   /** Whether another thread holds the lock, and has already outlasted a short wait. */

@@ -9,17 +9,8 @@ import org.jspecify.annotations.Nullable;
 public final class ShardLocks {
   /*
    * Locking is two-phase: no lock is released until the whole operation has ended, so the operation
-   * is atomic. Nearly all threads know in advance which shards they need, and lock them in index
-   * order.
-   *
-   * A thread that may need more shards later (a script that accesses an undeclared key) takes the
-   * permit for undeclared keys before its first lock. Only one thread has the permit at a time, and
-   * it may wait for any shard while holding others. That cannot deadlock:
-   * - a thread that runs under locks without the permit never waits for a shard, so it finishes;
-   * - a thread that holds some locks and waits for the next has not run anything yet: if it holds a
-   *   lock that the permit holder wants, it releases all locks and starts over;
-   * - a thread that waits for the permit holds no lock.
-   * Nothing that has changed data is ever undone or run twice.
+   * is atomic. A thread takes all the locks that it may need before it runs anything, in index order,
+   * which rules out deadlocks. If it cannot know its shards in advance, it locks all of them.
    *
    * No thread waits long while it holds some of its locks. After a short wait it releases them, and
    * gets a ShardBusyException. A LockWaiter then reports when to start over: an event loop serves
@@ -37,13 +28,6 @@ public final class ShardLocks {
    */
 
   private final Shard[] shards;
-  private final ShardLock undeclaredPermit = new ShardLock(0, 0);
-
-  /** The shards whose lock the holder of the permit for undeclared keys is waiting for. */
-  private volatile long wanted;
-
-  private volatile long undeclaredMillis = Long.MAX_VALUE;
-
   private volatile int stripes;
 
   ShardLocks(Shard[] shards) {
@@ -118,9 +102,8 @@ public final class ShardLocks {
   public void lockBriefly(long set) {
     for (long rest = set; rest != 0; rest &= rest - 1) {
       Shard shard = shards[Long.numberOfTrailingZeros(rest)];
-      long held = set ^ rest;
-      if (!shard.tryLock() && !shard.tryLockBriefly(() -> (wanted & held) != 0)) {
-        unlock(held);
+      if (!shard.tryLockBriefly()) {
+        unlock(set ^ rest);
         throw new ShardBusyException(shard.lock, false);
       }
     }
@@ -146,11 +129,7 @@ public final class ShardLocks {
    * @throws ShardBusyException on an event loop or timer, if a short wait was not enough
    */
   public void lockOrDefer(long set) {
-    if (tryLock(set)) {
-      return;
-    } else if (hasUndeclaredAccess()) {
-      lockUndeclared(set);
-    } else if (NonBlockingThreads.isCurrent()) {
+    if (NonBlockingThreads.isCurrent()) {
       lockBriefly(set);
     } else {
       lock(set);
@@ -170,17 +149,12 @@ public final class ShardLocks {
    * Lets those go first who have waited longer for one of these shards. Call this before locking
    * for a command.
    *
-   * @param needsPermit whether the command also needs the permit for undeclared keys
    * @param isQuick whether the command usually takes constant time, and so may pass a waiter once
    * @param waiter the command's waiter, or null if it has not waited yet
    * @throws ShardBusyException if there is such a waiter
    */
-  public void yieldToWaiters(
-      long set, boolean needsPermit, boolean isQuick, @Nullable LockWaiter waiter) {
+  public void yieldToWaiters(long set, boolean isQuick, @Nullable LockWaiter waiter) {
     long ticket = waiter == null ? Long.MAX_VALUE : waiter.ticket();
-    if (needsPermit) {
-      yieldToWaiters(undeclaredPermit, isQuick, ticket);
-    }
     for (long rest = set; rest != 0; rest &= rest - 1) {
       yieldToWaiters(shards[Long.numberOfTrailingZeros(rest)].lock, isQuick, ticket);
     }
@@ -199,104 +173,14 @@ public final class ShardLocks {
 
   /** Makes all waiters try again, so that they notice a new reason to give up, such as BUSY. */
   public void wakeWaiters() {
-    undeclaredPermit.wakeWaiters();
     for (Shard shard : shards) {
       shard.lock.wakeWaiters();
-    }
-  }
-
-  // ---- locks for undeclared keys
-
-  /**
-   * Acquires the exclusive permit for undeclared keys, which allows {@linkplain #lockUndeclared
-   * locking more shards} later, and waits while another thread has it. The caller must hold no
-   * lock, and must not be an event loop or timer.
-   */
-  public void beginUndeclaredAccess() {
-    assert !NonBlockingThreads.isCurrent();
-    try {
-      beginUndeclaredAccessBriefly();
-    } catch (ShardBusyException busy) {
-      LockWaiter.retry(busy, this::beginUndeclaredAccessBriefly);
-    }
-  }
-
-  /** Acquires the permit for undeclared keys if it is free. The caller must hold no lock. */
-  @CheckReturnValue
-  public boolean tryBeginUndeclaredAccess() {
-    assert noneIsHeld();
-    return undeclaredPermit.tryLock();
-  }
-
-  /**
-   * Acquires the permit for undeclared keys, with only a short wait. The caller must hold no lock.
-   *
-   * @throws ShardBusyException if another thread has it for longer
-   */
-  public void beginUndeclaredAccessBriefly() {
-    assert noneIsHeld();
-    if (!undeclaredPermit.tryLockBriefly(() -> false)) {
-      throw permitBusy();
-    }
-  }
-
-  /** Whether the caller holds the permit to lock more shards for undeclared keys. */
-  public boolean hasUndeclaredAccess() {
-    return undeclaredPermit.isHeld();
-  }
-
-  /**
-   * The time at which the permit's holder sees the keys, in ms since the epoch, or {@link
-   * Long#MAX_VALUE}. It may still lock any shard, and expects the keys that were alive then.
-   */
-  public long undeclaredMillis() {
-    return undeclaredMillis;
-  }
-
-  /** Sets {@link #undeclaredMillis} until the caller releases the permit. */
-  public void setUndeclaredMillis(long millis) {
-    undeclaredMillis = millis;
-  }
-
-  /** Returns the exception with which a command waits until the permit has been released. */
-  public ShardBusyException permitBusy() {
-    return new ShardBusyException(undeclaredPermit, false);
-  }
-
-  /** Releases the permit for undeclared keys. The shard locks must be released first. */
-  public void endUndeclaredAccess() {
-    undeclaredMillis = Long.MAX_VALUE;
-    undeclaredPermit.unlock();
-  }
-
-  /**
-   * Locks more shards while the caller holds others. The caller must have the permit for undeclared
-   * keys.
-   */
-  public void lockUndeclared(long more) {
-    assert hasUndeclaredAccess();
-    for (long rest = more; rest != 0; rest &= rest - 1) {
-      Shard shard = shards[Long.numberOfTrailingZeros(rest)];
-      if (!shard.tryLock()) {
-        wanted = shard.lock.shards;
-        shard.awaitLock();
-        wanted = 0;
-      }
     }
   }
 
   private boolean isHeld(long set) {
     for (long rest = set; rest != 0; rest &= rest - 1) {
       if (!shards[Long.numberOfTrailingZeros(rest)].isHeld()) {
-        return false;
-      }
-    }
-    return true;
-  }
-
-  private boolean noneIsHeld() {
-    for (Shard shard : shards) {
-      if (shard.isHeld()) {
         return false;
       }
     }

@@ -335,6 +335,25 @@ class ClusterMoveTargetTest extends TwoNodes {
     assertThat(call(first, "EXISTS b")).isEqualTo(keysLeft);
   }
 
+  /** The script would write to the slot after its last changes have been sent. */
+  @Test
+  void scriptWithUndeclaredKeys_thatArrivesDuringTheHandover_waitsForItsEnd() {
+    call(first, "SET b 1");
+    var script = new FutureTask<>(() -> call(first, "EVAL return(redis.call('incr','b')) 0"));
+    var sessions = TestServers.backend(first).context().sessions();
+    beforeCommit =
+        () -> {
+          Thread.startVirtualThread(script);
+          await()
+              .atMost(AWAIT_TIMEOUT)
+              .until(
+                  () -> script.isDone() || sessions.all().stream().anyMatch(Session::isPostponed));
+        };
+    assertThat(move()).isTrue();
+    assertThat(script).succeedsWithin(AWAIT_TIMEOUT).asString().contains("non local key");
+    assertThat(call(second, "GET b")).isEqualTo("1");
+  }
+
   /** The replica takes over with what it had when the pause began, so it would lack the write. */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})

@@ -12,6 +12,7 @@ import io.hydrion.testing.TestClient;
 import io.hydrion.util.Bytes;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -24,10 +25,7 @@ class UnusedFeaturesTest {
   private final TestClient client = new TestClient(engine);
   private final Keyspace keyspace = engine.context().keyspace();
 
-  /**
-   * The key of each recorded change, followed by "!" if the command held the permit for undeclared
-   * keys.
-   */
+  /** The key of each recorded change, followed by "!" if the command had locked all shards. */
   private final List<String> recorded = new CopyOnWriteArrayList<>();
 
   @BeforeEach
@@ -44,11 +42,13 @@ class UnusedFeaturesTest {
 
               @Override
               public void keyChanged(KeyChange change, ChangeOrigin origin) {
-                recorded.add(
-                    Bytes.string(change.key().bytes())
-                        + (keyspace.locks().hasUndeclaredAccess() ? "!" : ""));
+                recorded.add(Bytes.string(change.key().bytes()) + (holdsAllShards() ? "!" : ""));
               }
             });
+  }
+
+  private boolean holdsAllShards() {
+    return IntStream.range(0, keyspace.shardCount()).allMatch(i -> keyspace.shard(i).isHeld());
   }
 
   @AfterEach

@@ -131,10 +131,7 @@ class CommandExecutorTest {
     return ((List<?>) balances).stream().mapToLong(each -> Long.parseLong((String) each)).sum();
   }
 
-  /**
-   * Commands that acquire more shard locks while running compete with each other, and with commands
-   * that lock all their shards up front.
-   */
+  /** Commands that lock all shards compete with each other, and with those that lock some. */
   @Test
   void lockingUndeclaredKeys_neverDeadlocks_andStaysAtomic() throws Exception {
     String[] all = new String[ACCOUNTS + 1];

@@ -497,7 +497,7 @@ class LockedShardTest {
   private boolean isReserved(String key) {
     int shard = context().keyspace().shardIndexOfSlot(Slots.of(Bytes.of(key), 0, key.length()));
     return catchThrowable(
-            () -> context().keyspace().locks().yieldToWaiters(1L << shard, false, false, null))
+            () -> context().keyspace().locks().yieldToWaiters(1L << shard, false, null))
         != null;
   }
 

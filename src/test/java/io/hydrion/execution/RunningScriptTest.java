@@ -10,7 +10,8 @@ import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.execution.state.Pause;
-import io.hydrion.store.LockWaiter;
+import io.hydrion.store.Keyspace;
+import io.hydrion.store.Shard;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.SimulatedDisk;
@@ -35,7 +36,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 class RunningScriptTest {
   @TempDir Path directory;
 
-  /** A script without declared keys holds no shard, so the final snapshot alone would not wait. */
   @Test
   void shutdown_duringAScript_admitsNoFurtherWrite_andSavesThatOfTheScript() throws Exception {
     SimulatedDisk disk;
@@ -452,26 +452,24 @@ class RunningScriptTest {
     }
   }
 
-  @Test
-  void undeclaredKeys_thatBecomeDueDuringAScript_areRemovedAfterIt() throws Exception {
+  @ParameterizedTest
+  @CsvSource({"KEYS[1], 1", "ARGV[1], all"})
+  void script_locksItsDeclaredKeys_orElseAllShards(String key, String shards) throws Exception {
     try (GatedServer server = new GatedServer(directory)) {
-      server.run("SET earlier 1 PX 10");
-      server.run("SET key 1 PX 100");
-      server.run("HSETEX hash PX 100 FIELDS 1 f 1");
-      server.run("DEBUG PAUSE-CRON 1");
-      server.clock.advanceMillis(50);
+      Keyspace keyspace = server.context().keyspace();
       Gate gate = server.closeScriptGate();
       TestSocket client = server.connect();
-      client.send(new String[] {"EVAL", WAIT + "return redis.call('exists', 'key', 'hash')", "0"});
+      String script = WAIT + "return redis.call('incr', %s)".formatted(key);
+      client.send(new String[] {"EVAL", script, "1", "k", "k"});
       gate.awaitReached();
-      server.clock.advanceMillis(100);
-      server.run("DEBUG PAUSE-CRON 0");
-      eventually(() -> assertThat(server.run("INFO stats")).doesNotContain("expired_keys:0"));
-      server.awaitWatchdog(); // the cycle, which runs on the same thread, has ended
+      int locked = 0;
+      for (int i = 0; i < keyspace.shardCount(); i++) {
+        locked += keyspace.tryUnderLocks(1L << i, () -> {}) ? 0 : 1;
+      }
       gate.open();
 
-      assertThat(client.read()).isEqualTo(2L);
-      eventually(() -> assertThat(server.run("DBSIZE")).isEqualTo("0"));
+      assertThat(locked == keyspace.shardCount() ? "all" : "" + locked).isEqualTo(shards);
+      assertThat(client.read()).isEqualTo(1L);
     }
   }
 
@@ -506,18 +504,6 @@ class RunningScriptTest {
 
       assertThat(client.read()).isEqualTo(2L);
       eventually(() -> assertThat(server.run("DBSIZE")).isEqualTo("0"));
-    }
-  }
-
-  @Test
-  void blockedCommand_whoseKeyBecomesDueDuringAScript_isServedAfterIt() throws Exception {
-    try (GatedServer server = new GatedServer(directory)) {
-      server.run("SET key 1 PX 100");
-      TestSocket blocked = server.send("BLMOVE source key LEFT LEFT 0");
-      server.awaitLoop();
-
-      assertKeyOutlivesItsTime(server, "key", () -> server.run("RPUSH source a"));
-      assertThat(blocked.read()).isEqualTo("a");
     }
   }
 
@@ -558,40 +544,6 @@ class RunningScriptTest {
     }
   }
 
-  @Test
-  void keyOnDisk_thatBecomesDueDuringAScript_isRemovedAfterIt() throws Exception {
-    try (GatedServer server = new GatedServer(directory, "tier-every-value", "disk")) {
-      // The disk tier visits the shards in order, so the last one shows that it has been through.
-      String key = server.keyOfEachShard().getFirst();
-      server.run("DEBUG SET-ACTIVE-EXPIRE 0");
-      server.run("SET " + server.keyOfEachShard().getLast() + " 1 PX 1");
-      server.clock.advanceMillis(2);
-      server.run("SET " + key + " 1 PX 100");
-
-      assertKeyOutlivesItsTime(
-          server,
-          key,
-          () -> {
-            server.run("DEBUG SET-ACTIVE-EXPIRE 1");
-            eventually(() -> assertThat(server.run("INFO stats")).doesNotContain("expired_keys:0"));
-          });
-      eventually(() -> assertThat(server.run("DBSIZE")).isEqualTo("0"));
-    }
-  }
-
-  @Test
-  void blockedCommand_whoseKeyOnDiskBecomesDueDuringAScript_isServedAfterIt() throws Exception {
-    try (GatedServer server = new GatedServer(directory, "tier-every-value", "disk")) {
-      server.run("DEBUG SET-ACTIVE-EXPIRE 0");
-      server.run("SET key 1 PX 100");
-      TestSocket blocked = server.send("BLMOVE source key LEFT LEFT 0");
-      eventually(() -> assertThat(server.run("INFO clients")).contains("blocked_clients:1"));
-
-      assertKeyOutlivesItsTime(server, "key", () -> server.run("RPUSH source a"));
-      assertThat(blocked.read()).isEqualTo("a");
-    }
-  }
-
   /** Lets 101 ms pass during a script, runs an action, and expects the script to find the key. */
   private static void assertKeyOutlivesItsTime(GatedServer server, String key, Executable action)
       throws Exception {
@@ -606,11 +558,10 @@ class RunningScriptTest {
   }
 
   private static void awaitEndOrLockWait(Thread thread) {
-    String waiter = LockWaiter.class.getName();
+    String store = Shard.class.getPackageName();
     eventually(
         () ->
-            assertThat(
-                    !thread.isAlive() || Arrays.toString(thread.getStackTrace()).contains(waiter))
+            assertThat(!thread.isAlive() || Arrays.toString(thread.getStackTrace()).contains(store))
                 .isTrue());
   }
 

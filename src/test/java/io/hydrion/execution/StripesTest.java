@@ -11,7 +11,6 @@ import io.hydrion.TestServers;
 import io.hydrion.config.ConfigException;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Shard;
-import io.hydrion.store.ShardLocks;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestEffort;
@@ -150,29 +149,6 @@ class StripesTest {
     keyspace().locks().restripe(2);
     keyspace().locks().unlock(keyspace().allShards());
     assertThat(wasHeld.get()).isTrue();
-  }
-
-  @Test
-  void threadThatWaitsForAStripe_holdsNoOtherThatAScriptNeeds() throws Exception {
-    start("shards", "2", "shards-max", "16");
-    ShardLocks locks = keyspace().locks();
-    long others = 1L << 1 | 1L << 13;
-    Thread other = new Thread(() -> lockAndUnlock(others));
-    locks.beginUndeclaredAccess();
-    locks.lock(1L << 12);
-    other.start();
-    // The thread has locked shard 1, missed shard 13, and now waits until that is released.
-    await().until(() -> other.getState() == Thread.State.WAITING);
-    locks.lockUndeclared(1L << 0);
-    assertThat(keyspace().shard(1).isHeld()).isTrue();
-    locks.unlock(1L << 0 | 1L << 12);
-    locks.endUndeclaredAccess();
-    other.join();
-  }
-
-  private void lockAndUnlock(long shards) {
-    keyspace().locks().lock(shards);
-    keyspace().locks().unlock(shards);
   }
 
   @Test

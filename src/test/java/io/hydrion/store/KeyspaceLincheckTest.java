@@ -124,32 +124,8 @@ public class KeyspaceLincheckTest {
     }
   }
 
-  /**
-   * Adds scripts that declare one key and then access another. Competing threads release their
-   * locks after a timeout, which never fires under Lincheck's model checking.
-   */
-  public static class WithUndeclaredKeys extends KeyspaceLincheckTest {
-    @Operation
-    public void moveFurther(int from, int to) {
-      ShardLocks locks = keyspace.locks();
-      locks.beginUndeclaredAccess();
-      long set = shardSet(from);
-      locks.lock(set);
-      try {
-        write(from, read(from) - 1);
-        long more = shardSet(to) & ~set;
-        locks.lockUndeclared(more);
-        set |= more;
-        write(to, read(to) + 1);
-      } finally {
-        locks.unlock(set);
-        locks.endUndeclaredAccess();
-      }
-    }
-  }
-
   /** Adds an operation that concurrently changes the number of shard locks. */
-  public static class Restriping extends WithUndeclaredKeys {
+  public static class Restriping extends KeyspaceLincheckTest {
     @Operation
     public void restripe(int key) {
       keyspace.locks().restripe(1 + key);
@@ -203,11 +179,6 @@ public class KeyspaceLincheckTest {
   @Test
   void overlappingLocks_underStress() {
     sized(new StressOptions(), 10, 300).check(KeyspaceLincheckTest.class);
-  }
-
-  @Test
-  void locksOfUndeclaredKeys_underStress() {
-    sized(new StressOptions(), 20, 500).check(WithUndeclaredKeys.class);
   }
 
   @Test

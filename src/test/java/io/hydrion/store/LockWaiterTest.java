@@ -35,7 +35,7 @@ class LockWaiterTest {
 
   private ShardBusyException giveWay(long set) {
     return catchThrowableOfType(
-        ShardBusyException.class, () -> locks.yieldToWaiters(set, false, false, null));
+        ShardBusyException.class, () -> locks.yieldToWaiters(set, false, null));
   }
 
   @Test
@@ -85,7 +85,7 @@ class LockWaiterTest {
     waiter.close();
 
     assertThat(calls).containsExactly("second");
-    locks.yieldToWaiters(1, false, false, second);
+    locks.yieldToWaiters(1, false, second);
     assertThat(giveWay(1)).as("a newcomer yields to the third").isNotNull();
   }
 
@@ -94,7 +94,7 @@ class LockWaiterTest {
     onHolder(() -> locks.lock(1));
     waiter.whenFree(miss(1), () -> {});
     onHolder(() -> locks.unlock(1));
-    locks.yieldToWaiters(1, false, true, null);
+    locks.yieldToWaiters(1, true, null);
     onHolder(() -> locks.lock(1));
 
     waiter.whenFree(miss(1), () -> {});
@@ -102,7 +102,7 @@ class LockWaiterTest {
     new LockWaiter()
         .whenFree(
             catchThrowableOfType(
-                ShardBusyException.class, () -> locks.yieldToWaiters(1, false, true, null)),
+                ShardBusyException.class, () -> locks.yieldToWaiters(1, true, null)),
             () -> calls.add("quick"));
     assertThat(calls).isEmpty();
 

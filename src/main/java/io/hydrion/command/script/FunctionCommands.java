@@ -31,8 +31,8 @@ import java.util.List;
 /** FCALL, and FUNCTION, which manages function libraries. */
 public final class FunctionCommands {
   /**
-   * The flags of commands that change function libraries. Such commands run one at a time, and
-   * never while a function runs.
+   * The flags of commands that change function libraries. They lock all shards, so no function runs
+   * and no snapshot starts between a change and its propagation.
    */
   private static final int CHANGES_LIBRARIES = WRITE | NOSCRIPT | UNDECLARED_KEYS;
 
@@ -134,16 +134,7 @@ public final class FunctionCommands {
 
   // ---- changing function libraries
 
-  /**
-   * Takes one shard lock, so that no snapshot can start between a library change and its
-   * propagation. Starting a snapshot needs all shard locks.
-   */
-  private static void excludeSnapshots(Request request) {
-    request.worker().locks().holdMore(1L);
-  }
-
   private void delete(Request request, RespWriter out) {
-    excludeSnapshots(request);
     if (functions().delete(request.text(2))) {
       request.propagation().countChanges(1);
       out.ok();
@@ -160,7 +151,6 @@ public final class FunctionCommands {
     } else {
       // Count one freed object per function, plus one for the Lua state.
       ScriptCommands.countFreed(request, functions().count() + 1);
-      excludeSnapshots(request);
       functions().flush();
       request.propagation().countChanges(1);
       out.ok();
@@ -185,8 +175,7 @@ public final class FunctionCommands {
     }
     try {
       byte[] code = request.copy(last);
-      String name =
-          functions().load(code, replaces, !request.isReplaying(), () -> excludeSnapshots(request));
+      String name = functions().load(code, replaces, !request.isReplaying());
       request.propagation().countChanges(1);
       out.bulk(name);
     } catch (InvalidScriptException e) {
@@ -213,8 +202,7 @@ public final class FunctionCommands {
       throw new CommandError("ERR DUMP payload version or checksum are wrong");
     }
     try {
-      functions()
-          .restore(FunctionDump.codes(request.copy(2)), policy, () -> excludeSnapshots(request));
+      functions().restore(FunctionDump.codes(request.copy(2)), policy);
       request.propagation().countChanges(1);
       out.ok();
     } catch (InvalidScriptException | RdbFormatException e) {

@@ -83,7 +83,7 @@ public final class ScriptCommands {
         .run(this::exists);
     command
         // The locks keep a transaction from losing a script between two of its commands.
-        .sub("FLUSH", -2, "2.6.0", NOSCRIPT | ALL_SHARDS | UNDECLARED_KEYS, "[ASYNC | SYNC]")
+        .sub("FLUSH", -2, "2.6.0", NOSCRIPT | ALL_SHARDS, "[ASYNC | SYNC]")
         .history("6.2.0", "Added the modifiers `ASYNC` and `SYNC`.")
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
         .scatter(Target.SCRIPT_NODES, Merge.FIRST)

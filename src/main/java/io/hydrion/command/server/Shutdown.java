@@ -130,7 +130,7 @@ public final class Shutdown {
     boolean needsSnapshot = needsSnapshot(options);
     if (needsSnapshot) {
       // Wait before taking the shutdown lock, so that a SHUTDOWN NOSAVE can end an endless script.
-      keyspace.awaitAdmittedCommands();
+      keyspace.awaitRunningCommands();
     }
     if (!options.contains(ShutdownOption.NOW) && !replicas.connected().isEmpty()) {
       pause.awaitModuleWrites();

@@ -20,7 +20,6 @@ import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
-import io.hydrion.store.LockWaiter;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.util.Buffers;
@@ -149,18 +148,10 @@ public final class DirectAccess {
     while (true) {
       admit(commandFlags);
       Caller caller = begin(key);
-      boolean yields = caller.worker.request().locks().mustYieldToOlderScript(caller.entry);
-      if (!yields
-          && context.flags().refusal(commandFlags, 0) == null
-          && !pause.holdsBack(commandFlags)) {
+      if (context.flags().refusal(commandFlags, 0) == null && !pause.holdsBack(commandFlags)) {
         return caller;
       }
       end(caller);
-      if (yields) {
-        try (LockWaiter waiter = new LockWaiter()) {
-          waiter.await(keyspace.locks().permitBusy(), context.flags()::isBusy);
-        }
-      }
     }
   }
 

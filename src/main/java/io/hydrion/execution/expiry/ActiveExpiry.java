@@ -42,11 +42,6 @@ public final class ActiveExpiry {
   private final Worker worker;
   private int nextShard;
 
-  /**
-   * Whether a script has kept a step since the last {@link #catchUp} from removing all due keys.
-   */
-  private boolean isHeldBack;
-
   /** For each shard, the task that visits it after a cycle has found it locked. */
   private final DeferrableTask[] visits;
 
@@ -158,13 +153,12 @@ public final class ActiveExpiry {
         0,
         () -> {
           long capped = timeCapReached;
-          isHeldBack = false;
           try {
             run(CYCLE_NANOS_MAX);
           } catch (RuntimeException | Error e) {
             isDone.completeExceptionally(e);
           }
-          if (isHeldBack || Arrays.stream(visits).anyMatch(DeferrableTask::isDeferred)) {
+          if (Arrays.stream(visits).anyMatch(DeferrableTask::isDeferred)) {
             timers.after(LOCKED_MILLIS, () -> isDone.complete(false));
           } else {
             isDone.complete(timeCapReached == capped);
@@ -303,7 +297,7 @@ public final class ActiveExpiry {
         (partition, db) ->
             partition
                 .scanner()
-                .expireDue(worker.expiryMillis(), KEYS_PER_STEP, entry, db.signals()::expired);
+                .expireDue(worker.nowMillis(), KEYS_PER_STEP, entry, db.signals()::expired);
     return step(shard, database, step) >= KEYS_PER_STEP;
   }
 
@@ -318,7 +312,7 @@ public final class ActiveExpiry {
             partition
                 .scanner()
                 .expireFieldsDue(
-                    worker.expiryMillis(),
+                    worker.nowMillis(),
                     FIELDS_PER_STEP,
                     entry,
                     hash -> db.sweep(hash, FIELDS_PER_STEP));
@@ -343,7 +337,6 @@ public final class ActiveExpiry {
         if (partition != null && isOn() && mayRun.test(flags)) {
           Database db = worker.request().db();
           db.select(database);
-          isHeldBack |= worker.expiryMillis() < worker.nowMillis();
           looked = step.run(partition, db);
         }
       }

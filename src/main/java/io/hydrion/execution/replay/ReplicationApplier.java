@@ -461,7 +461,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
    * @throws IOException if the applier is stopped while waiting for them to end
    */
   public void runAlone(Runnable task) throws IOException {
-    whenUnlocked(() -> worker.locks().holdAll(context.keyspace().allShards(), true));
+    whenUnlocked(() -> worker.locks().holdAll(context.keyspace().allShards()));
     try {
       worker.readClock();
       task.run();

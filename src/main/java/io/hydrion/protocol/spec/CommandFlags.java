@@ -60,10 +60,7 @@ public final class CommandFlags {
    */
   public static final int LOCKS_QUEUED = 1 << 25;
 
-  /**
-   * May touch keys that the call does not name; their shards are locked when needed. Not shown by
-   * COMMAND.
-   */
+  /** May touch keys that the call does not name, so it locks all shards. Not shown by COMMAND. */
   public static final int UNDECLARED_KEYS = 1 << 26;
 
   /**

@@ -421,9 +421,6 @@ final class QueryCall {
             // one that is still open.
             live.endCompoundWrites(nested == null ? shards : 0);
           };
-      if (nested != null && nested.isNested()) {
-        nested.worker().locks().holdMore(shards);
-      }
       if (data.keyspace().tryUnderLocks(shards, take)) {
         if (locksAll || live.compoundWrites() == writes) {
           compoundWrites = writes;

@@ -124,9 +124,6 @@ public final class SeriesSearch {
             ? new FanOut(cluster, request)
             : null;
     this.command = fanOut == null ? List.of() : command.get();
-    if (request.isNested()) {
-      request.worker().locks().holdMore(keyspace.allShards());
-    }
   }
 
   /** Creates a copy of a search that reads a range of time. */
