@@ -94,11 +94,8 @@ final class Routing implements Request.Route {
     }
   }
 
-  /** Whether a key is on this node. One that MIGRATE is still sending is, even if it is deleted. */
+  /** Whether a key is on this node. */
   private static boolean exists(Request request, Entry entry) {
-    if (request.worker().context().keysInTransit().claimOf(request.db().index(), entry) != null) {
-      return true;
-    }
     Partition partition =
         request.keyspace().shardOfSlot(entry.slot()).partition(request.db().index());
     return partition != null && partition.find(entry) && !request.db().isExpired(entry);

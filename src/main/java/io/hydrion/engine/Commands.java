@@ -25,7 +25,6 @@ import io.hydrion.command.key.DumpCommands;
 import io.hydrion.command.key.ExpireCommands;
 import io.hydrion.command.key.GenericCommands;
 import io.hydrion.command.key.KeyTreeCommand;
-import io.hydrion.command.key.MigrateCommand;
 import io.hydrion.command.key.ObjectCommands;
 import io.hydrion.command.key.ScanCommands;
 import io.hydrion.command.key.SortCommand;
@@ -102,7 +101,7 @@ public final class Commands {
             ListBatchMoves.TABLE,
             GenericCommands.TABLE,
             DumpCommands.TABLE,
-            new MigrateCommand(engine.context.sessions(), engine::migrationNetwork).table(),
+            engine.migrate.table(),
             ExpireCommands.TABLE,
             ScanCommands.TABLE,
             BlessCommands.TABLE,

@@ -32,6 +32,7 @@ import io.hydrion.cluster.topology.Node;
 import io.hydrion.command.CatalogChanges;
 import io.hydrion.command.info.InfoSources;
 import io.hydrion.command.info.MetricHistory;
+import io.hydrion.command.key.MigrateCommand;
 import io.hydrion.command.server.DiskPurge;
 import io.hydrion.command.server.Shutdown;
 import io.hydrion.config.ConfigException;
@@ -50,7 +51,6 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Transactions;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.change.KeyListeners;
-import io.hydrion.execution.change.KeysInTransit;
 import io.hydrion.execution.change.Watches;
 import io.hydrion.execution.dispatch.AuditedCommands;
 import io.hydrion.execution.dispatch.ClientLifecycle;
@@ -140,6 +140,7 @@ public final class Engine implements AutoCloseable {
   final ClientLifecycle clients;
   final InfoSources sources;
   final MetricHistory history;
+  final MigrateCommand migrate = new MigrateCommand(this::migrationNetwork);
 
   private final Cron cron = new Cron("hydrion-cron");
   private final Cron memoryThread = new Cron("hydrion-memory");
@@ -320,7 +321,6 @@ public final class Engine implements AutoCloseable {
         sessions,
         keyListeners,
         new Watches(keyspace, keyListeners),
-        new KeysInTransit(keyListeners),
         new Tracking(settings, budget, cron, keyListeners, flags),
         new BlockedClients(keyspace),
         new PubSub(),
@@ -477,7 +477,7 @@ public final class Engine implements AutoCloseable {
   }
 
   /** How MIGRATE connects: as in Redis, {@code tls-cluster} decides, also without a cluster. */
-  Network migrationNetwork() {
+  private Network migrationNetwork() {
     return context.settings().get(TLS_CLUSTER) ? tls.network() : network;
   }
 
@@ -662,6 +662,7 @@ public final class Engine implements AutoCloseable {
   /** Stops all background work and waits for it to end. */
   @Override
   public void close() {
+    migrate.close(); // the steps below may wait for its locks
     if (migrations != null) {
       migrations.close();
     }

@@ -2,7 +2,6 @@ package io.hydrion.execution;
 
 import io.hydrion.config.Settings;
 import io.hydrion.execution.change.KeyListeners;
-import io.hydrion.execution.change.KeysInTransit;
 import io.hydrion.execution.change.Watches;
 import io.hydrion.execution.context.ClientControls;
 import io.hydrion.execution.context.ServerData;
@@ -50,7 +49,6 @@ public record ServerContext(
     Sessions sessions,
     KeyListeners keyListeners,
     Watches watches,
-    KeysInTransit keysInTransit,
     Tracking tracking,
     BlockedClients waiters,
     PubSub pubSub,

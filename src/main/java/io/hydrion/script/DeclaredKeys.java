@@ -47,7 +47,7 @@ final class DeclaredKeys {
   /** Returns the cost of the command that the arguments name; see {@link FunctionCost}. */
   static long steps(CommandTable commands, List<AbstractValue> arguments) {
     CommandSpec command = command(commands, arguments);
-    if (command != null && command.has(CommandTrait.QUERY)) {
+    if (command != null && (command.has(CommandTrait.QUERY) || command.has(CommandFlags.LONG))) {
       return FunctionCost.STEPS_MAX + 1;
     }
     return command != null && command.isConstantTime()

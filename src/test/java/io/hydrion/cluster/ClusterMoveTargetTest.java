@@ -220,9 +220,8 @@ class ClusterMoveTargetTest extends TwoNodes {
     assertThat(call(first, "GET b")).isEqualTo("1");
   }
 
-  /** The target may have an outdated copy, which MIGRATE has yet to replace or delete. */
   @Test
-  void keyThatIsDeletedInTransit_isServedByTheSource() throws Exception {
+  void writeToAKeyThatIsMigrating_waits_andIsRedirected() throws Exception {
     call(first, "SET b old");
     String setSlot = "CLUSTER SETSLOT " + slot("b");
     assertThat(call(second, setSlot + " IMPORTING " + id(first))).isEqualTo("OK");
@@ -233,11 +232,13 @@ class ClusterMoveTargetTest extends TwoNodes {
       FutureTask<String> reply = new FutureTask<>(() -> call(first, migrate));
       Thread.ofVirtual().start(reply);
       try (Socket link = target.accept()) {
-        assertThat(call(client, "DEL b")).isEqualTo("1");
-        assertThat(call(client, "GET b")).isEqualTo("null");
-        assertThat(call(client, "SET b new")).isEqualTo("OK");
+        FutureTask<String> write = new FutureTask<>(() -> call(client, "SET b new"));
+        Thread.ofVirtual().start(write);
+        var sessions = TestServers.backend(first).context().sessions();
+        await().until(() -> sessions.all().stream().anyMatch(Session::isDeferred));
         link.getOutputStream().write("+OK\r\n+OK\r\n".getBytes(UTF_8));
         assertThat(reply.get()).isEqualTo("OK");
+        assertThat(write.get()).startsWith("ASK ");
       }
       assertThat(call(client, "GET b")).startsWith("ASK ");
     }

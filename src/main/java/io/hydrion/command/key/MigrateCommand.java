@@ -5,7 +5,6 @@ import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.execution.session.Sessions;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -15,22 +14,23 @@ import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.util.io.Network;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 
-/** MIGRATE: moves keys to another server. */
+/** MIGRATE: moves keys to another server. Thread-safe. */
 public final class MigrateCommand {
-  private final Sessions sessions;
   private final Supplier<Network> currentNetwork;
+  private final Set<KeyTransfer> running = ConcurrentHashMap.newKeySet();
 
-  public MigrateCommand(Sessions sessions, Supplier<Network> currentNetwork) {
-    this.sessions = sessions;
+  public MigrateCommand(Supplier<Network> currentNetwork) {
     this.currentNetwork = currentNetwork;
   }
 
   /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(
-        row("MIGRATE", -6, "generic", "2.6.0", WRITE)
+        row("MIGRATE", -6, "generic", "2.6.0", WRITE | LONG)
             .syntax(
                 "host port key_or_empty_string=<key | empty_string=''> destination-db timeout"
                     + " [COPY]^3.0.0 [REPLACE]^3.0.0"
@@ -114,7 +114,22 @@ public final class MigrateCommand {
             copies,
             replaces,
             credentials(request, user, password));
-    new KeyTransfer(sessions, currentNetwork, request, options, keys).proceed(request, out);
+    if (keys.length == 0) {
+      out.simple("NOKEY");
+      return;
+    }
+    KeyTransfer transfer = new KeyTransfer(request, options);
+    running.add(transfer);
+    try {
+      out.okOr(transfer.run(currentNetwork.get(), keys));
+    } finally {
+      running.remove(transfer);
+    }
+  }
+
+  /** Makes the running transfers fail, so that a silent target does not delay the shutdown. */
+  public void close() {
+    running.forEach(KeyTransfer::disconnect);
   }
 
   /** Returns the argument indexes of the keys that exist. */

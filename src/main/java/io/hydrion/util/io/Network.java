@@ -15,7 +15,7 @@ public interface Network {
    */
   Link connect(String host, int port, int timeoutMillis) throws IOException;
 
-  /** A connection to a server, for one thread at a time. */
+  /** A connection to a server, for one thread at a time. Any thread may close it. */
   interface Link extends Closeable {
     void write(byte[] a, int off, int len) throws IOException;
 

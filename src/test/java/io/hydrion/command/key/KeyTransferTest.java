@@ -11,14 +11,18 @@ import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestClient;
-import java.io.IOException;
+import io.hydrion.util.io.SocketNetwork;
 import java.net.ConnectException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.net.UnknownHostException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -26,6 +30,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests MIGRATE when the target server or the network fails, or another client interferes. */
 class KeyTransferTest {
@@ -46,11 +51,7 @@ class KeyTransferTest {
 
   @AfterEach
   void stop() {
-    await()
-        .atMost(5, TimeUnit.SECONDS)
-        .until(() -> EngineParts.executor(engine).background().size() == 0);
     assertThat(network.open).hasValue(0);
-    assertThat(engine.context().keyListeners().isActive()).isFalse();
     engine.close();
   }
 
@@ -197,77 +198,6 @@ class KeyTransferTest {
   }
 
   @Test
-  void changedKey_isSentAgain() {
-    other.call("SET", "k", "0");
-    network.script =
-        words -> {
-          if (network.commands.size() < 3) {
-            other.call("INCR", "k");
-          }
-          return "+OK\r\n";
-        };
-    assertThat(migrate("k", "0", "10")).isEqualTo("OK");
-    assertThat(sent())
-        .containsExactly(
-            "RESTORE k 0 payload", "RESTORE k 0 payload REPLACE", "RESTORE k 0 payload REPLACE");
-    // The RDB encoding of the integer 2.
-    assertThat(network.commands.getLast().get(3)).startsWith("\0\u00c0\2");
-    assertThat(other.call("EXISTS", "k")).isEqualTo(0L);
-  }
-
-  @Test
-  void changedExpiry_isSentAgain() {
-    other.call("SET", "k", "0");
-    network.script =
-        words -> {
-          other.call("PEXPIRE", "k", "70000", "NX");
-          return "+OK\r\n";
-        };
-    assertThat(migrate("k", "0", "10")).isEqualTo("OK");
-    assertThat(sent()).containsExactly("RESTORE k 0 payload", "RESTORE k 70000 payload REPLACE");
-  }
-
-  @Test
-  void changedKeyThatCannotBeSentAgain_stays() {
-    other.call("MSET", "a", "1", "k", "0");
-    network.script =
-        words -> {
-          other.call("INCR", "k");
-          return network.commands.size() < 3 ? "+OK\r\n" : ScriptedNetwork.END;
-        };
-    assertThat(migrate("", "0", "10", "KEYS", "k", "a")).isEqualTo(READING);
-    assertThat(other.call("MGET", "k", "a")).isEqualTo(Arrays.asList("3", null));
-  }
-
-  @Test
-  void deletedKey_isDeletedThere() {
-    other.call("MSET", "a", "1", "b", "2");
-    network.script =
-        words -> {
-          other.call("DEL", "b");
-          return words.contains("DEL") ? ":1\r\n" : "+OK\r\n";
-        };
-    assertThat(migrate("", "0", "10", "KEYS", "a", "b")).isEqualTo("OK");
-    assertThat(sent()).containsExactly("RESTORE a 0 payload", "RESTORE b 0 payload", "DEL b");
-    assertThat(other.call("DBSIZE")).isEqualTo(0L);
-  }
-
-  @Test
-  void keyThatComesBack_isSentAgain() {
-    other.call("SET", "k", "1");
-    network.script =
-        words -> {
-          if (network.commands.size() < 3) {
-            other.call(network.commands.size() == 1 ? "DEL" : "INCR", "k");
-          }
-          return words.contains("DEL") ? ":1\r\n" : "+OK\r\n";
-        };
-    assertThat(migrate("k", "0", "10")).isEqualTo("OK");
-    assertThat(sent())
-        .containsExactly("RESTORE k 0 payload", "DEL k", "RESTORE k 0 payload REPLACE");
-  }
-
-  @Test
   void keyThatExpires_isLeftToTheTarget() {
     other.call("SET", "k", "1", "PX", "100");
     network.script =
@@ -279,78 +209,41 @@ class KeyTransferTest {
     assertThat(sent()).containsExactly("RESTORE k 100 payload");
   }
 
-  /** Runs commands of another client while the first key is on its way. */
-  private void meanwhile(Runnable commands) {
-    network.script =
-        words -> {
-          if (network.commands.size() == 1) {
-            commands.run();
-          }
-          return words.contains("DEL") ? ":1\r\n" : "+OK\r\n";
-        };
-  }
-
-  /** The target has moved the key back, and is about to delete its own copy. */
-  @Test
-  void keyThatIsRestoredWithTheSameValue_isSentAgain() {
+  /** Starts a MIGRATE of "k", and returns the latch that lets its target answer. */
+  private CountDownLatch startMigration() throws InterruptedException {
+    CountDownLatch asked = new CountDownLatch(1);
+    CountDownLatch answers = new CountDownLatch(1);
+    network.script = words -> waited(asked, answers);
     other.call("SET", "k", "v");
-    meanwhile(() -> other.call("RESTORE", "k", "0", network.commands.getFirst().get(3), "REPLACE"));
-    assertThat(migrate("k", "0", "10")).isEqualTo("OK");
-    assertThat(sent()).containsExactly("RESTORE k 0 payload", "RESTORE k 0 payload REPLACE");
+    assertThat(client.call(migrateWords())).isEqualTo(TestClient.BLOCKED);
+    assertThat(asked.await(5, TimeUnit.SECONDS)).isTrue();
+    return answers;
   }
 
   @ParameterizedTest
-  @CsvSource({
-    "XGROUP SETID k g $, RESTORE k 0 payload REPLACE",
-    "XREADGROUP GROUP g c STREAMS k >, RESTORE k 0 payload REPLACE",
-    "RENAME k j, DEL k",
-    "FLUSHALL, DEL k",
-    "SWAPDB 1 0, DEL k"
-  })
-  void everyKindOfChange_reachesTheTargetOnce(String change, String repeated) {
-    other.call("XADD", "k", "1", "a", "b");
-    other.call("XGROUP", "CREATE", "k", "g", "0");
-    meanwhile(() -> other.call(change.split(" ", -1)));
-    assertThat(migrate("", "0", "10", "REPLACE", "KEYS", "k", "k")).isEqualTo("OK");
-    assertThat(sent())
-        .containsExactly("RESTORE k 0 payload REPLACE", "RESTORE k 0 payload REPLACE", repeated);
+  @CsvSource({"APPEND k x, 1", "EXISTS k, 0", "MIGRATE target 6379 k 0 10, NOKEY", "DBSIZE, 0"})
+  void commandOnTheKey_waitsForTheMigration(String command, String reply) throws Exception {
+    CountDownLatch answers = startMigration();
+    FutureTask<Object> waiting = new FutureTask<>(() -> call(other, command.split(" ", -1)));
+    Thread thread = Thread.ofPlatform().start(waiting);
+    await().until(() -> thread.getState() != Thread.State.RUNNABLE);
+    answers.countDown();
+    assertThat(client.awaitReply()).isEqualTo("OK");
+    assertThat(waiting.get()).hasToString(reply);
+    assertThat(sent()).containsExactly("AUTH secret", "RESTORE k 0 payload");
   }
 
-  @Test
-  void secondMigrationOfAKey_waitsForTheFirst() {
-    other.call("SET", "k", "v");
-    meanwhile(() -> other.call("MIGRATE", "target", "6379", "k", "0", "10", "REPLACE"));
-    assertThat(migrate("k", "0", "10", "REPLACE")).isEqualTo("OK");
-    assertThat(other.awaitReply()).isEqualTo("NOKEY");
-    assertThat(sent()).containsExactly("RESTORE k 0 payload REPLACE");
-  }
-
-  @Test
-  void secondMigrationOfAKey_isRefusedInATransaction() {
-    other.call("SET", "k", "v");
-    List<Object> replies = new ArrayList<>();
-    meanwhile(
-        () -> {
-          other.call("MULTI");
-          other.call("MIGRATE", "target", "6379", "k", "0", "10", "REPLACE");
-          replies.add(String.valueOf(other.call("EXEC")));
-        });
-    assertThat(migrate("k", "0", "10", "REPLACE")).isEqualTo("OK");
-    assertThat(replies).containsExactly("[-TRYAGAIN Another MIGRATE is sending one of the keys]");
-    assertThat(sent()).containsExactly("RESTORE k 0 payload REPLACE");
+  private static @Nullable Object call(TestClient by, String... words) {
+    Object reply = by.call(words);
+    return TestClient.BLOCKED.equals(reply) ? by.awaitReply() : reply;
   }
 
   @Test
   void copy_changesNothing() {
     other.call("SET", "k", "0");
-    network.script =
-        words -> {
-          other.call("INCR", "k");
-          return "+OK\r\n";
-        };
     assertThat(migrate("k", "0", "10", "COPY")).isEqualTo("OK");
     assertThat(network.commands).hasSize(1);
-    assertThat(other.call("GET", "k")).isEqualTo("1");
+    assertThat(other.call("GET", "k")).isEqualTo("0");
   }
 
   @Test
@@ -363,7 +256,7 @@ class KeyTransferTest {
   }
 
   @Test
-  void sameServerAndDatabase_keepsTheKey() {
+  void sameServer_isSentNoKey() {
     Session likeIt =
         new Session(
             98,
@@ -382,10 +275,9 @@ class KeyTransferTest {
             0);
     engine.context().sessions().add(same);
     other.call("SET", "k", "0");
-    assertThat(migrate("k", "0", "10", "REPLACE")).isEqualTo("OK");
+    assertThat(migrate("k", "0", "10", "REPLACE")).isEqualTo("-ERR Target instance is this server");
     assertThat(other.call("GET", "k")).isEqualTo("0");
-    assertThat(migrate("k", "1", "10", "REPLACE")).isEqualTo("OK");
-    assertThat(other.call("EXISTS", "k")).isEqualTo(0L);
+    assertThat(network.commands).hasSize(1);
   }
 
   @Test
@@ -401,7 +293,7 @@ class KeyTransferTest {
     client.call("INCR", "a");
     client.call("MIGRATE", "target", "6379", "", "0", "10", "KEYS", "a", "b");
     client.call("EXISTS", "a", "b");
-    assertThat(client.call("EXEC"))
+    assertThat(call(client, "EXEC"))
         .isEqualTo(List.of(2L, "-ERR Target instance replied with error: BUSYKEY", 1L));
     assertThat(replies).containsExactly("a", "b");
   }
@@ -427,7 +319,7 @@ class KeyTransferTest {
     other.call("SET", "k", "v");
     assertThat(client.pipeline(migrateWords(), new String[] {"PING"})).isEmpty();
     assertThat(asked.await(5, TimeUnit.SECONDS)).isTrue();
-    assertThat(other.call("GET", "k")).isEqualTo("v");
+    assertThat(other.call("SET", "other", "v")).isEqualTo("OK");
     assertThat(other.call("CLIENT", "UNBLOCK", client.id())).isEqualTo(0L);
     assertThat(other.call("INFO", "clients").toString()).contains("blocked_clients:0");
     answers.countDown();
@@ -435,27 +327,25 @@ class KeyTransferTest {
     assertThat(other.call("EXISTS", "k")).isEqualTo(0L);
   }
 
-  /**
-   * MIGRATE must not delete its key while writes are paused, as during a FAILOVER, because the new
-   * primary would still have the key.
-   */
-  @Test
-  void deletion_waitsForAPause_andIsRefusedOnAReplica() throws Exception {
-    CountDownLatch asked = new CountDownLatch(1);
-    CountDownLatch answers = new CountDownLatch(1);
-    network.script = words -> waited(asked, answers);
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "MULTI,MIGRATE target 6379 k 0 10,EXEC",
+        "EVAL return(redis.call('migrate','target',6379,KEYS[1],0,10)) 1 k"
+      })
+  void nestedMigration_leavesItsClientsThread(String commands) {
     other.call("SET", "k", "v");
-    client.call(migrateWords());
-    assertThat(asked.await(5, TimeUnit.SECONDS)).isTrue();
-    other.call("CLIENT", "PAUSE", "1000000", "WRITE");
-    answers.countDown();
-    other.call("REPLICAOF", "127.0.0.1", "1");
-    assertThat(other.awaitReply()).isEqualTo("OK");
-    other.call("CLIENT", "UNPAUSE");
-    assertThat(String.valueOf(client.awaitReply())).contains("READONLY");
-    assertThat(other.call("EXISTS", "k")).isEqualTo(1L);
-    other.call("REPLICAOF", "NO", "ONE");
-    assertThat(other.awaitReply()).isEqualTo("OK");
+    List<Thread> threads = new ArrayList<>();
+    network.script =
+        words -> {
+          threads.add(Thread.currentThread());
+          return "+OK\r\n";
+        };
+    for (String command : commands.split(",(?=[A-Z]+( |$))", -1)) {
+      call(client, command.split(" ", -1));
+    }
+    assertThat(threads).hasSize(1).doesNotContain(Thread.currentThread());
+    assertThat(other.call("EXISTS", "k")).isEqualTo(0L);
   }
 
   private static String[] migrateWords() {
@@ -472,56 +362,26 @@ class KeyTransferTest {
   }
 
   @Test
-  void disconnectedClient_letsItsMigrationFinish() throws Exception {
-    CountDownLatch asked = new CountDownLatch(1);
-    CountDownLatch answers = new CountDownLatch(1);
-    network.script = words -> waited(asked, answers);
-    other.call("SET", "k", "v");
-    client.call(migrateWords());
-    assertThat(asked.await(5, TimeUnit.SECONDS)).isTrue();
-    client.disconnect();
-    answers.countDown();
-    await()
-        .atMost(5, TimeUnit.SECONDS)
-        .until(() -> EngineParts.executor(engine).background().size() == 0);
-    assertThat(other.call("EXISTS", "k")).isEqualTo(0L);
-  }
-
-  @Test
-  void killedClient_cancelsItsMigration() throws IOException, InterruptedException {
-    CountDownLatch asked = new CountDownLatch(1);
-    network.script = words -> waited(asked, new CountDownLatch(1));
-    other.call("SET", "k", "v");
-    client.call(migrateWords());
-    assertThat(asked.await(5, TimeUnit.SECONDS)).isTrue();
+  void killedClient_letsItsMigrationFinish() throws Exception {
+    CountDownLatch answers = startMigration();
     other.call("CLIENT", "KILL", "ID", client.id());
-    await()
-        .atMost(2, TimeUnit.SECONDS)
-        .until(() -> EngineParts.executor(engine).background().size() == 0);
-    assertThat(other.call("GET", "k")).isEqualTo("v");
+    answers.countDown();
+    assertThat(call(other, "EXISTS", "k")).isEqualTo(0L);
   }
 
   @Test
-  void shutdown_interruptsMigrations() throws Exception {
-    CountDownLatch asked = new CountDownLatch(1);
-    network.script = words -> waited(asked, new CountDownLatch(1));
-    other.call("SET", "k", "v");
-    client.call(migrateWords());
-    assertThat(asked.await(5, TimeUnit.SECONDS)).isTrue();
-    engine.close();
-    assertThat(EngineParts.executor(engine).background().size()).isZero();
+  void shutdown_doesNotWaitForASilentTarget() throws Exception {
+    try (ServerSocket silent = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
+      engine.setNetwork(new SocketNetwork());
+      other.call("SET", "k", "v");
+      client.call("MIGRATE", "127.0.0.1", "" + silent.getLocalPort(), "k", "0", "600000");
+      try (Socket link = silent.accept()) {
+        assertThat(link.getInputStream().read()).isEqualTo('*');
+        engine.close();
+        assertThat(EngineParts.executor(engine).hasLongCommands()).isFalse();
+      }
+    }
     assertThat(engine.context().keyspace().size(0)).isOne();
-  }
-
-  @Test
-  void callerThatGivesUp_cancelsItsMigration() throws Exception {
-    CountDownLatch asked = new CountDownLatch(1);
-    network.script = words -> waited(asked, new CountDownLatch(1));
-    other.call("SET", "k", "v");
-    client.call(migrateWords());
-    assertThat(asked.await(5, TimeUnit.SECONDS)).isTrue();
-    assertThat(engine.backend().clients().cancelWait(client.session)).isFalse();
-    assertThat(client.awaitReply()).isEqualTo(READING);
   }
 
   @Test

@@ -3,6 +3,8 @@ package io.hydrion.command.key;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.Hydrion;
+import io.hydrion.config.Config;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.SideBySide;
@@ -18,6 +20,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -231,8 +234,13 @@ class MigrateTest {
     hydrion.call("SET", "k", new String(value, ISO_8859_1));
     try (ServerSocket mute = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       String port = Integer.toString(mute.getLocalPort());
-      assertThat(hydrion.call("MIGRATE", "127.0.0.1", port, "k", "0", "300"))
-          .isEqualTo("-IOERR error or timeout writing to target instance\r\n");
+      FutureTask<String> reply =
+          new FutureTask<>(() -> hydrion.call("MIGRATE", "127.0.0.1", port, "k", "0", "300"));
+      Thread.startVirtualThread(reply);
+      try (Socket link = mute.accept()) {
+        link.getOutputStream().write("+OK\r\n".getBytes(ISO_8859_1)); // the reply to SELECT
+        assertThat(reply.get()).isEqualTo("-IOERR error or timeout writing to target instance\r\n");
+      }
     } finally {
       hydrion.call("CONFIG", "SET", "rdbcompression", "yes");
     }
@@ -249,8 +257,9 @@ class MigrateTest {
               () -> {
                 try (Socket socket = server.accept()) {
                   InputStream in = socket.getInputStream();
-                  assertThat(in.read()).isEqualTo('*');
-                  socket.getOutputStream().write("+OK\r\n+O".getBytes(ISO_8859_1));
+                  socket.getOutputStream().write("+OK\r\n+OK\r\n+O".getBytes(ISO_8859_1));
+                  socket.shutdownOutput();
+                  assertThat(in.readAllBytes()).startsWith('*');
                 }
                 return null;
               });
@@ -259,20 +268,46 @@ class MigrateTest {
           .isEqualTo("-IOERR error or timeout reading to target instance\r\n");
       served.get(5, TimeUnit.SECONDS);
     }
-    assertThat(hydrion.call("EXISTS", "b")).isEqualTo(":1\r\n");
+    assertThat(hydrion.call("MGET", "a", "b")).isEqualTo("*2\r\n$-1\r\n$1\r\n2\r\n");
   }
 
-  @Test
-  void sameServer_canBeTheTarget() throws Exception {
+  @ParameterizedTest
+  @ValueSource(strings = {"0", "5"})
+  void sameServer_isRefused(String database) throws Exception {
     hydrion.call("SET", "k", "v");
     String port = Integer.toString(servers.hydrionPort());
-    assertThat(hydrion.call("MIGRATE", "127.0.0.1", port, "k", "0", "2000", "REPLACE"))
-        .isEqualTo("+OK\r\n");
+    assertThat(hydrion.call("MIGRATE", "127.0.0.1", port, "k", database, "5000", "REPLACE"))
+        .isEqualTo("-ERR Target instance is this server\r\n");
     assertThat(hydrion.call("GET", "k")).isEqualTo("$1\r\nv\r\n");
-    assertThat(hydrion.call("MIGRATE", "127.0.0.1", port, "k", "5", "2000")).isEqualTo("+OK\r\n");
-    assertThat(hydrion.call("EXISTS", "k")).isEqualTo(":0\r\n");
-    hydrion.call("SELECT", "5");
-    assertThat(hydrion.call("GET", "k")).isEqualTo("$1\r\nv\r\n");
+  }
+
+  /** Each server holds the lock that the other one's RESTORE needs, until a timeout. */
+  @Test
+  void twoServers_thatMigrateToEachOther_loseNothing() throws Exception {
+    try (Hydrion server = Hydrion.start(Config.builder().port(0).set("save", "").build());
+        RawSocket other = new RawSocket(server.port())) {
+      String here = Integer.toString(servers.hydrionPort());
+      String there = Integer.toString(server.port());
+      for (int i = 0; i < 20; i++) {
+        String a = "{k}a" + i;
+        String b = "{k}b" + i;
+        hydrion.call("SET", a, "1");
+        other.call("SET", b, "2");
+        FutureTask<String> back =
+            new FutureTask<>(() -> other.call("MIGRATE", "127.0.0.1", here, b, "0", "50"));
+        Thread.startVirtualThread(back);
+        assertMovedOrKept(hydrion.call("MIGRATE", "127.0.0.1", there, a, "0", "50"), hydrion, a);
+        assertMovedOrKept(back.get(), other, b);
+        assertThat(hydrion.call("GET", a) + other.call("GET", a)).contains("$1\r\n1");
+        assertThat(hydrion.call("GET", b) + other.call("GET", b)).contains("$1\r\n2");
+      }
+    }
+  }
+
+  private static void assertMovedOrKept(String reply, RawSocket source, String key)
+      throws IOException {
+    boolean isKept = source.call("EXISTS", key).equals(":1\r\n");
+    assertThat(reply).startsWith(isKept ? "-IOERR" : "+OK");
   }
 
   /**

@@ -25,7 +25,7 @@ final class ScriptedNetwork implements Network {
   /** A scripted reply that makes the fake server close the connection. */
   static final String END = "(end)";
 
-  /** The commands that the fake server has received. */
+  /** The commands that the fake server has received, except SELECT 0, which always succeeds. */
   final List<List<String>> commands = new ArrayList<>();
 
   /** Computes the fake server's reply to a command. */
@@ -94,6 +94,9 @@ final class ScriptedNetwork implements Network {
         taken += 5 + Integer.toString(bytes.length).length() + bytes.length;
       }
       taken += 3 + Integer.toString(words.size()).length();
+      if (words.equals(List.of("SELECT", "0"))) {
+        return "+OK\r\n";
+      }
       commands.add(words);
       return script.apply(words);
     }
@@ -109,7 +112,7 @@ final class ScriptedNetwork implements Network {
     }
 
     @Override
-    public void close() {
+    public synchronized void close() {
       if (!closed) {
         closed = true;
         open.decrementAndGet();
