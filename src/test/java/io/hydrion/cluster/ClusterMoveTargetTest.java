@@ -220,9 +220,8 @@ class ClusterMoveTargetTest extends TwoNodes {
     assertThat(call(first, "GET b")).isEqualTo("1");
   }
 
-  /** The target may have an outdated copy, which MIGRATE has yet to replace or delete. */
   @Test
-  void keyThatIsDeletedInTransit_isServedByTheSource() throws Exception {
+  void writeToAKeyThatIsMigrating_waits_andIsRedirected() throws Exception {
     call(first, "SET b old");
     String setSlot = "CLUSTER SETSLOT " + slot("b");
     assertThat(call(second, setSlot + " IMPORTING " + id(first))).isEqualTo("OK");
@@ -233,11 +232,13 @@ class ClusterMoveTargetTest extends TwoNodes {
       FutureTask<String> reply = new FutureTask<>(() -> call(first, migrate));
       Thread.ofVirtual().start(reply);
       try (Socket link = target.accept()) {
-        assertThat(call(client, "DEL b")).isEqualTo("1");
-        assertThat(call(client, "GET b")).isEqualTo("null");
-        assertThat(call(client, "SET b new")).isEqualTo("OK");
+        FutureTask<String> write = new FutureTask<>(() -> call(client, "SET b new"));
+        Thread.ofVirtual().start(write);
+        var sessions = TestServers.backend(first).context().sessions();
+        await().until(() -> sessions.all().stream().anyMatch(Session::isDeferred));
         link.getOutputStream().write("+OK\r\n+OK\r\n".getBytes(UTF_8));
         assertThat(reply.get()).isEqualTo("OK");
+        assertThat(write.get()).startsWith("ASK ");
       }
       assertThat(call(client, "GET b")).startsWith("ASK ");
     }
@@ -333,6 +334,25 @@ class ClusterMoveTargetTest extends TwoNodes {
     assertThat(move(third)).isTrue();
     assertThat(running).succeedsWithin(AWAIT_TIMEOUT).isEqualTo(reply);
     assertThat(call(first, "EXISTS b")).isEqualTo(keysLeft);
+  }
+
+  /** The script would write to the slot after its last changes have been sent. */
+  @Test
+  void scriptWithUndeclaredKeys_thatArrivesDuringTheHandover_waitsForItsEnd() {
+    call(first, "SET b 1");
+    var script = new FutureTask<>(() -> call(first, "EVAL return(redis.call('incr','b')) 0"));
+    var sessions = TestServers.backend(first).context().sessions();
+    beforeCommit =
+        () -> {
+          Thread.startVirtualThread(script);
+          await()
+              .atMost(AWAIT_TIMEOUT)
+              .until(
+                  () -> script.isDone() || sessions.all().stream().anyMatch(Session::isPostponed));
+        };
+    assertThat(move()).isTrue();
+    assertThat(script).succeedsWithin(AWAIT_TIMEOUT).asString().contains("non local key");
+    assertThat(call(second, "GET b")).isEqualTo("1");
   }
 
   /** The replica takes over with what it had when the pause began, so it would lack the write. */
