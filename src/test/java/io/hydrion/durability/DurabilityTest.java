@@ -274,6 +274,40 @@ class DurabilityTest {
     }
   }
 
+  @ParameterizedTest
+  @CsvSource({"aof, false", "wal, false", "aof, true"})
+  @Integration
+  void diskFullForAMoment_resumesWhereARewriteWouldNotFit(String format, boolean expires)
+      throws Exception {
+    SimulatedDisk disk = new SimulatedDisk(new Random(TestSeed.get()));
+    try (Hydrion server = start(disk, "log-format", format, "rdbcompression", "no");
+        Pusher pusher = new Pusher(server.port());
+        RawSocket writer = new RawSocket(server.port())) {
+      HydrionClient client = server.client();
+      run(client, "SET", "base", "b".repeat(4_000_000));
+      run(client, "DEBUG", "SET-ACTIVE-EXPIRE", "0");
+      for (int i = 0; expires && i < 200; i++) {
+        run(client, "SET", i + "k".repeat(10_000), "v", "PX", "1");
+      }
+      disk.setCapacity(disk.used());
+      if (expires) {
+        run(client, "DEBUG", "SET-ACTIVE-EXPIRE", "1");
+        await().atMost(LONG).until(() -> run(client, "DBSIZE").equals("1"));
+      } else {
+        assertThat(writer.call("SET", "large", "l".repeat(2_000_000))).isEqualTo(RawSocket.CLOSED);
+      }
+      await().atMost(LONG).until(() -> info(client, "aof_last_write_status").equals("err"));
+
+      disk.setCapacity(disk.used() + 3_000_000);
+
+      await().atMost(LONG).until(() -> pusher.push().startsWith(":"));
+      assertThat(info(client, "aof_rewrites")).isEqualTo("0");
+      try (Hydrion next = start(disk.afterKill(), "log-format", format)) {
+        assertThat(run(next.client(), "DEBUG", "DIGEST")).isEqualTo(run(client, "DEBUG", "DIGEST"));
+      }
+    }
+  }
+
   @Test
   @Integration
   void failedDisk_isTriedAgain_howeverOftenThatHasFailed() throws Exception {

@@ -21,9 +21,10 @@ import org.jspecify.annotations.Nullable;
  * #whenAcknowledged}).
  *
  * <p>After an error of the disk nothing is acknowledged any more; {@link #failure} says why. If the
- * disk was merely full, the log removes a torn record and recovers by itself once there is space.
- * Otherwise it drops what is appended until a rewrite ({@link #cut}) starts it anew; a sync is
- * never retried on a file whose sync has failed.
+ * disk was merely full, the log removes a torn record, keeps what is appended, and writes it once
+ * there is space. Otherwise, or if those records outgrow their memory, it drops what is appended
+ * until a rewrite ({@link #cut}) starts it anew; a sync is never retried on a file whose sync has
+ * failed.
  */
 public final class AppendLog implements Closeable {
   /*
@@ -69,7 +70,7 @@ public final class AppendLog implements Closeable {
    *
    * After a failure the fields mean: failure, nothing is acknowledged; isStopped, nothing is
    * written; isDropping, nothing is kept. A full disk sets the first two, and writing the queue
-   * clears them. Any other failure sets all three: a cut then clears isDropping; the thread that
+   * clears them; a cut waits in the queue, since its snapshot may not fit on the disk. Any other failure sets all three: a cut then clears isDropping; the thread that
    * changes the file clears isStopped, with a file that is not yet part of the log; and failure is
    * cleared when the snapshot of that moment is installed.
    */
@@ -81,6 +82,12 @@ public final class AppendLog implements Closeable {
   // Slightly less than 1 MiB, so that the buffer and its headers fit into one region of the JVM
   // heap.
   static final int BUFFER = (1 << 20) - 1024;
+
+  /**
+   * How many batches may wait for space on a full disk: a quarter of the heap. Clients cannot write
+   * meanwhile, but a primary's stream, expiry and eviction go on.
+   */
+  static final long BATCHES_KEPT_MAX = Runtime.getRuntime().maxMemory() / 4 / BUFFER;
 
   /** The maximum time for which replies are held back to form a larger group commit. */
   private static final long GATHER_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(1);
@@ -270,7 +277,7 @@ public final class AppendLog implements Closeable {
     awaitSlowSync();
     writer.write(false);
     LogFailure why = health.failure();
-    if (health.isStopped() && why != null && why.heals()) {
+    if (why != null && why.heals() && buffer.sealedBatches() > BATCHES_KEPT_MAX) {
       String text = "the buffer is full and " + why.text();
       health.fail(new LogFailure(LogFailure.Step.OVERFLOW, text, false));
     }

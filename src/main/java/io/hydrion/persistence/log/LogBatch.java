@@ -40,6 +40,10 @@ final class LogBatch {
     return limit - to;
   }
 
+  long memory() {
+    return bytes.length + inserts.length();
+  }
+
   void releaseInserts() {
     inserts.release();
     inserts = Inserts.NONE;

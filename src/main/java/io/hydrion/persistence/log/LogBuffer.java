@@ -94,6 +94,10 @@ final class LogBuffer {
   /** Whether the unwritten records exceed one batch. Written under {@link #lock}. */
   private volatile boolean isFull;
 
+  /** The memory that the sealed batches hold. */
+  @GuardedBy("lock")
+  private long sealedBytes;
+
   LogBuffer(LogDirectory directory, Clock clock, int capacity) {
     this.directory = directory;
     this.clock = clock;
@@ -123,6 +127,16 @@ final class LogBuffer {
   /** Whether records have outgrown a batch, and are still waiting to be written. */
   boolean isFull() {
     return isFull;
+  }
+
+  /** The memory of the records that wait to be written, in units of a batch's capacity. */
+  long sealedBatches() {
+    lock.lock();
+    try {
+      return sealedBytes / capacity;
+    } finally {
+      lock.unlock();
+    }
   }
 
   // ---- appending
@@ -247,6 +261,7 @@ final class LogBuffer {
       database = last;
       own.end = advance(own.to - own.from + inserted);
       sealed.add(own);
+      sealedBytes += own.memory();
       isFull = true;
       marker = reached;
       endWithMarker();
@@ -405,7 +420,9 @@ final class LogBuffer {
       if (sealed.isEmpty()) {
         seal(null);
       }
-      return sealed.poll();
+      LogBatch next = sealed.poll();
+      sealedBytes -= next == null ? 0 : next.memory();
+      return next;
     } finally {
       lock.unlock();
     }
@@ -444,6 +461,7 @@ final class LogBuffer {
     batch.end = appended;
     batch.cut = cut;
     sealed.add(batch);
+    sealedBytes += batch.memory();
     LogBatch next = spare;
     spare = null;
     active = next != null ? next : newBatch();
@@ -475,6 +493,7 @@ final class LogBuffer {
   void clear() {
     sealed.forEach(this::forget);
     sealed.clear();
+    sealedBytes = 0;
     clearActive();
   }
 

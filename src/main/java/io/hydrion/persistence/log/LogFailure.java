@@ -20,8 +20,8 @@ public record LogFailure(Step step, String text, boolean heals) {
     /** Opening the next log file, or making it part of the log, failed. */
     ROTATE,
     /**
-     * Records were lost, because the buffer filled up while nothing could be written, or because
-     * the heap was full.
+     * Records were lost, because too many had to wait for space on the disk, or because the heap
+     * was full.
      */
     OVERFLOW,
     /** The append log has no file yet, because it is waiting for its initial snapshot. */

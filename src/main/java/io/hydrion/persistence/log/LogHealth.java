@@ -165,9 +165,7 @@ final class LogHealth {
     buffer.lock.lock();
     try {
       LogFailure why = failure;
-      // Do not clear the disk-full failure if a rewrite has begun to recover from it: the append
-      // log's new file is valid only once the rewrite's snapshot is installed.
-      if (why != null && why.heals() && restart == null) {
+      if (why != null && why.heals()) {
         set(null);
         isStopped = false;
       }
@@ -177,13 +175,14 @@ final class LogHealth {
   }
 
   /**
-   * Directs further records to a new log file. After a failure, records are buffered again, but the
-   * new file is usable only together with a snapshot of this instant.
+   * Directs further records to a new log file. After a failure that does not heal, records are
+   * buffered again, but the new file is usable only together with a snapshot of this instant.
    */
   LogRotation cut() {
     buffer.lock.lock();
     try {
-      if (failure == null) {
+      LogFailure why = failure;
+      if (why == null || why.heals()) {
         return buffer.cut(false);
       }
       buffer.clear();

@@ -27,6 +27,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -192,17 +193,44 @@ class AppendLogTest {
     assertThat(found(isWal).records).hasSize(4);
   }
 
+  @ParameterizedTest
+  @CsvSource({"true, false", "false, false", "true, true", "false, true"})
+  void fullDisk_keepsManyBatchesAndLongRecords_alsoThroughFailedRewrites(
+      boolean isWal, boolean rewrites) throws IOException {
+    AppendLog log = open(isWal, FsyncPolicy.EVERYSEC);
+    append(log);
+    log.sync();
+    disk.setCapacity(disk.used());
+    for (int round = 0; round < 2; round++) {
+      byte[] record = LogModel.command("SET", "k", "0".repeat(2000) + count++);
+      log.append(record, 0, record.length);
+      for (int i = 0; i < 100; i++) {
+        append(log);
+      }
+      if (rewrites) {
+        log.cut().abandon();
+      }
+    }
+    disk.setCapacity(Long.MAX_VALUE);
+    clock.nanos += 1_000_000_000;
+    log.runOnce(true);
+    assertThat(log.failure()).isNull();
+    assertThat(log.whenWritten(append(log), waiter("a"))).isTrue();
+    log.close();
+    assertThat(found(isWal).records).hasSize(count);
+  }
+
   @Test
-  void noSpaceForLong_bufferIsFull_takesARewrite() throws IOException {
+  void noSpaceForLong_recordsOutgrowTheirMemory_takesARewrite() throws IOException {
     AppendLog log = open(true, FsyncPolicy.EVERYSEC);
     append(log);
     log.sync();
-    disk.failAll("No space left on device");
-    for (int i = 0; i < 100; i++) {
+    disk.setCapacity(disk.used());
+    while (log.pendingBytes() < 1000 * (AppendLog.BATCHES_KEPT_MAX + 3)) {
       append(log);
     }
-    assertThat(log.failure().heals()).isFalse();
-    disk.failAll(null);
+    assertThat(log.failure().step()).isEqualTo(LogFailure.Step.OVERFLOW);
+    disk.setCapacity(Long.MAX_VALUE);
     clock.nanos += 1_000_000_000;
     log.runOnce(true);
     assertThat(log.failure()).isNotNull();
