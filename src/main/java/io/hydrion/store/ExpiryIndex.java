@@ -15,6 +15,9 @@ import org.jspecify.annotations.Nullable;
  * read without it.
  */
 final class ExpiryIndex {
+  /** A slot with more keys than this is too large to scan whenever one of them is due. */
+  private static final int LARGE_SLOT = 2048;
+
   private final int slotMask;
 
   /** The index of the expiring keys. Null until the first key is added. */
@@ -161,6 +164,11 @@ final class ExpiryIndex {
       }
     }
     return done;
+  }
+
+  /** Whether the last scan has stopped inside a large slot. */
+  boolean isInLargeSlot() {
+    return cursor != 0 && index().size(slot) > LARGE_SLOT;
   }
 
   private void nextSlot() {

@@ -298,6 +298,11 @@ public final class PartitionScanner {
             });
   }
 
+  /** Whether the last search for expired keys, or fields, has stopped inside a slot with many. */
+  public boolean isExpiringLargeSlot(boolean ofFields) {
+    return partition.expiries(ofFields).isInLargeSlot();
+  }
+
   /** A callback that removes some or all expired fields from a hash. */
   @FunctionalInterface
   public interface FieldExpiryVisitor {

@@ -14,6 +14,7 @@ import io.hydrion.store.DeferrableTask;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
+import io.hydrion.store.PartitionScanner;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ShardBusyException;
 import io.hydrion.util.Scheduler;
@@ -28,6 +29,19 @@ import java.util.function.Predicate;
  * locked is passed over, and visited as soon as it is free.
  */
 public final class ActiveExpiry {
+  /*
+   * The store knows which slots and hashes have something due, but must scan them to find it. A
+   * large one nearly always has. So a cycle has a credit for scanning a partition's large slots and
+   * hashes, which grows with what it removes, and the next cycle goes on where this one has
+   * stopped. A scan is in the order of the hash, and so is a random sample: many expiries are
+   * noticed at once, while rare ones may wait for a whole pass.
+   */
+
+  /** How many buckets or fields a cycle scans there if it removes nothing. */
+  private static final int CREDIT_PER_EFFORT = 1024;
+
+  private static final int CREDIT_PER_REMOVAL = 32;
+  private static final long UNLIMITED_CREDIT = Long.MAX_VALUE / 2;
   private static final int KEYS_PER_STEP = 64;
   private static final int FIELDS_PER_STEP = 256;
   private static final long CYCLE_NANOS_MAX = 25_000_000;
@@ -46,6 +60,9 @@ public final class ActiveExpiry {
    * Whether a script has kept a step since the last {@link #catchUp} from removing all due keys.
    */
   private boolean isHeldBack;
+
+  /** Whether the last step has scanned a large slot or hash. */
+  private boolean isInLarge;
 
   /** For each shard, the task that visits it after a cycle has found it locked. */
   private final DeferrableTask[] visits;
@@ -137,7 +154,7 @@ public final class ActiveExpiry {
         boolean hasMore = true;
         while (hasMore) {
           try {
-            hasMore = expireFields(keyspace.shard(i), db, entry);
+            hasMore = expireFields(keyspace.shard(i), db, entry, UNLIMITED_CREDIT) > 0;
           } catch (ShardBusyException busy) {
             Thread.yield(); // no command runs yet, so only brief background work holds shards
           }
@@ -160,7 +177,7 @@ public final class ActiveExpiry {
           long capped = timeCapReached;
           isHeldBack = false;
           try {
-            run(CYCLE_NANOS_MAX);
+            run(CYCLE_NANOS_MAX, UNLIMITED_CREDIT);
           } catch (RuntimeException | Error e) {
             isDone.completeExceptionally(e);
           }
@@ -174,8 +191,12 @@ public final class ActiveExpiry {
   }
 
   /** Removes expired keys and fields, for at most this many nanoseconds. */
-  // Only the cron thread updates the counters.
   public void run(long budgetNanos) {
+    run(budgetNanos, credit());
+  }
+
+  // Only the cron thread updates the counters.
+  private void run(long budgetNanos, long credit) {
     if (isOn() && flags.expiresLocalKeys()) {
       try {
         expireLocalKeys();
@@ -189,13 +210,17 @@ public final class ActiveExpiry {
     executor.localExpiries().clear();
     worker.readClock();
     long began = context.clock().nanos();
-    if (!removeUntil(began + budgetNanos)) {
+    if (!removeUntil(began + budgetNanos, credit)) {
       timeCapReached = timeCapReached + 1;
     }
     long elapsed = context.clock().nanos() - began;
     nanos = nanos + elapsed;
     worker.stats().cycled(elapsed, 0);
     worker.forgetValues();
+  }
+
+  private long credit() {
+    return (long) CREDIT_PER_EFFORT * context.settings().get(ACTIVE_EXPIRE_EFFORT);
   }
 
   /**
@@ -238,12 +263,12 @@ public final class ActiveExpiry {
    * Removes expired keys and fields, starting at the shard where the last call stopped. Returns
    * false if time ran out before all shards were visited.
    */
-  private boolean removeUntil(long deadline) {
+  private boolean removeUntil(long deadline, long credit) {
     Keyspace keyspace = context.keyspace();
     Entry entry = new Entry();
     for (int i = 0; i < keyspace.shardCount(); i++) {
       try {
-        if (!removeUntil(deadline, keyspace.shard(nextShard), entry)) {
+        if (!removeUntil(deadline, credit, keyspace.shard(nextShard), entry)) {
           return false;
         }
       } catch (ShardBusyException busy) {
@@ -256,17 +281,20 @@ public final class ActiveExpiry {
 
   private void visit(Shard shard) {
     worker.readClock();
-    removeUntil(context.clock().nanos() + VISIT_NANOS_MAX, shard, new Entry());
+    removeUntil(context.clock().nanos() + VISIT_NANOS_MAX, credit(), shard, new Entry());
     worker.forgetValues();
   }
 
   /** Removes a shard's expired keys and fields. Returns false if time ran out first. */
-  private boolean removeUntil(long deadline, Shard shard, Entry entry) {
+  private boolean removeUntil(long deadline, long credit, Shard shard, Entry entry) {
     for (int db = 0, databases = context.keyspace().databases(); db < databases; db++) {
       boolean hasMore = shard.partition(db) != null;
+      long forKeys = credit;
+      long forFields = credit;
       while (hasMore) {
-        boolean hasMoreKeys = expireKeys(shard, db, entry);
-        hasMore = expireFields(shard, db, entry) || hasMoreKeys;
+        forKeys = expireKeys(shard, db, entry, forKeys);
+        forFields = expireFields(shard, db, entry, forFields);
+        hasMore = forKeys > 0 || forFields > 0;
         if (hasMore && context.clock().nanos() > deadline) {
           return false;
         }
@@ -293,36 +321,58 @@ public final class ActiveExpiry {
     nanos = 0;
   }
 
-  /** Removes one batch of expired keys. Returns false when the partition has no more. */
-  private boolean expireKeys(Shard shard, int database, Entry entry) {
+  /** Removes one batch of expired keys. Returns the credit that is left; 0 if no key is due. */
+  private long expireKeys(Shard shard, int database, Entry entry, long credit) {
     Partition seen = shard.partition(database);
-    if (seen == null || seen.expiring() == 0) {
-      return false;
+    if (credit <= 0 || seen == null || seen.expiring() == 0) {
+      return 0;
     }
+    long before = worker.stats().expiredKeys;
     Step step =
-        (partition, db) ->
-            partition
-                .scanner()
-                .expireDue(worker.expiryMillis(), KEYS_PER_STEP, entry, db.signals()::expired);
-    return step(shard, database, step) >= KEYS_PER_STEP;
+        (partition, db) -> {
+          PartitionScanner scanner = partition.scanner();
+          int looked =
+              scanner.expireDue(worker.expiryMillis(), KEYS_PER_STEP, entry, db.signals()::expired);
+          isInLarge = scanner.isExpiringLargeSlot(false);
+          return looked;
+        };
+    return step(shard, database, step) < KEYS_PER_STEP
+        ? 0
+        : charge(credit, KEYS_PER_STEP, worker.stats().expiredKeys - before);
   }
 
-  /** Removes one batch of expired hash fields. Returns false when the partition has no more. */
-  private boolean expireFields(Shard shard, int database, Entry entry) {
+  /**
+   * Removes one batch of expired hash fields. Returns the credit that is left; 0 if none is due.
+   */
+  private long expireFields(Shard shard, int database, Entry entry, long credit) {
     Partition seen = shard.partition(database);
-    if (seen == null || seen.fieldExpiring() == 0) {
-      return false;
+    if (credit <= 0 || seen == null || seen.fieldExpiring() == 0) {
+      return 0;
     }
+    long before = worker.stats().expiredFields;
     Step step =
-        (partition, db) ->
-            partition
-                .scanner()
-                .expireFieldsDue(
-                    worker.expiryMillis(),
-                    FIELDS_PER_STEP,
-                    entry,
-                    hash -> db.sweep(hash, FIELDS_PER_STEP));
-    return step(shard, database, step) >= FIELDS_PER_STEP;
+        (partition, db) -> {
+          PartitionScanner scanner = partition.scanner();
+          isInLarge = false;
+          int looked =
+              scanner.expireFieldsDue(
+                  worker.expiryMillis(),
+                  FIELDS_PER_STEP,
+                  entry,
+                  hash -> {
+                    isInLarge |= partition.isLarge(hash);
+                    return db.sweep(hash, FIELDS_PER_STEP);
+                  });
+          isInLarge |= scanner.isExpiringLargeSlot(true);
+          return looked;
+        };
+    return step(shard, database, step) < FIELDS_PER_STEP
+        ? 0
+        : charge(credit, FIELDS_PER_STEP, worker.stats().expiredFields - before);
+  }
+
+  private long charge(long credit, int scanned, long removed) {
+    return isInLarge ? credit - scanned + CREDIT_PER_REMOVAL * removed : credit;
   }
 
   private interface Step {

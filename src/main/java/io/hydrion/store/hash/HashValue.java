@@ -31,8 +31,7 @@ public final class HashValue extends CellMap {
    * epoch (8) if there is one, the field, the value.
    *
    * The record of a hash that has fields with an expiry contains the time of the next sweep. For a
-   * packed hash that is when its first field expires. A table is swept in steps, and a large one
-   * not again at once, since a sweep has to scan all of it; its root ends with
+   * packed hash that is when its first field expires. A table is swept in steps; its root ends with
    *   8 bytes   the cursor of an unfinished sweep, or 0
    *   8 bytes   the earliest possible expiry; during a sweep, only of the fields scanned so far
    *   4 bytes   the number of fields with an expiry
@@ -42,9 +41,6 @@ public final class HashValue extends CellMap {
   private static final int SOONEST = OWN_FIELDS + 8;
   private static final int EXPIRING = OWN_FIELDS + 16;
   private static final int ROOT_BYTES = OWN_FIELDS + 20;
-
-  /** After an expiry sweep, a hash is not swept again for one millisecond per this many fields. */
-  private static final int FIELDS_PER_MILLI = 2500;
 
   /**
    * The maximum hash size, in fields, at which picking a random field removes all expired fields as
@@ -400,7 +396,7 @@ public final class HashValue extends CellMap {
    * Removes expired fields, continuing where the last call stopped, until the end of the hash or
    * until about {@code most} fields have been scanned.
    *
-   * @return how many fields were scanned; less than {@code most} at the end of the hash
+   * @return how many fields were scanned; less than {@code most} only if no expired field is left
    */
   public int sweep(int most) {
     partition.beforeChange(keyEntry);
@@ -429,9 +425,9 @@ public final class HashValue extends CellMap {
       expired += due.size();
     } while ((due.hasOverflowed() || (cursor != 0 && swept < most)) && keyEntry.hasFieldExpiry());
     if (cursor == 0 && keyEntry.hasFieldExpiry()) {
-      setSweep(Math.max(overflow.getLong(SOONEST), now + size() / FIELDS_PER_MILLI));
+      setSweep(overflow.getLong(SOONEST));
     }
-    return cursor == 0 ? Math.min(swept, most - 1) : swept;
+    return mayHaveExpired() ? Math.max(swept, most) : Math.min(swept, most - 1);
   }
 
   private boolean staysPacked(ByteBuffer a, int at, int n) {
