@@ -26,6 +26,9 @@ public record LargeArgument(Span span, int offset, ByteBuffer bytes) {
    */
   private static final int HEAD_MAX = 1024;
 
+  /** From this length on, an argument gets all of that space, in case its key is renamed. */
+  private static final int SPACIOUS_MIN = 1 << 20;
+
   /**
    * Allocates uninitialized memory for a large argument, or returns null if there is not enough.
    *
@@ -33,7 +36,8 @@ public record LargeArgument(Span span, int offset, ByteBuffer bytes) {
    */
   public static @Nullable LargeArgument tryAllocate(
       SlabAllocator slabs, int precedingBytes, int length) {
-    int head = Math.min(precedingBytes + 2 * Long.BYTES, HEAD_MAX);
+    int head =
+        length >= SPACIOUS_MIN ? HEAD_MAX : Math.min(precedingBytes + 2 * Long.BYTES, HEAD_MAX);
     long bytes = (long) head + length + TAIL_BYTES;
     Span span = bytes > Integer.MAX_VALUE ? null : slabs.tryAllocateArgument((int) bytes);
     if (span == null) {

@@ -39,6 +39,7 @@ public final class BeforeImage {
     Span shared = of.isString() ? partition.shareableSpan(of) : null;
     if (shared != null) {
       span = shared.retain();
+      partition.sharedRecords.incrementAndGet();
       imageEntry.load(of.chunk, of.base, of.element());
     } else {
       byte[] taken = BufferPool.tryTake(bytes);
@@ -180,6 +181,7 @@ public final class BeforeImage {
     imageEntry.clear();
     copy = BufferPool.release(copy);
     if (span != null) {
+      partition.sharedRecords.decrementAndGet();
       span.release();
       span = null;
     }

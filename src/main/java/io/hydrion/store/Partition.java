@@ -19,6 +19,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -36,7 +37,21 @@ public final class Partition {
   /** The minimum size of a large value, which takes some milliseconds to encode. */
   private static final int LARGE = 512 * 1024;
 
+  /**
+   * A string of at least this size stays where it is when its key gets another name or expiry. An
+   * arena always adopts a block of this size.
+   */
+  private static final int STATIONARY_MIN = 1 << 20;
+
+  /** The free bytes before the record of such a string, into which its header and key can grow. */
+  private static final int HEADROOM = 1024;
+
   private final Shard shard;
+
+  /**
+   * How many {@link BeforeImage}s read the header and key of a string in this partition's arena.
+   */
+  final AtomicInteger sharedRecords = new AtomicInteger();
 
   /**
    * The {@link Entry#EPOCHS} bits that a record has once every running snapshot has captured it.
@@ -568,6 +583,45 @@ public final class Partition {
   }
 
   /**
+   * Returns the memory span of a large string if a record of the target partition, with a key of
+   * this length, can be {@linkplain #storeAround stored around it}, or else null. Snapshots must
+   * have been told of the change.
+   */
+  @Nullable Span spanToKeep(Entry entry, Partition target, int keyLength) {
+    if (entry.valueLength < STATIONARY_MIN
+        || !entry.isString()
+        || !entry.isPlain()
+        || entry.chunk != arena.chunkOrNull(entry.address)
+        || target.cold != null
+        || sharedRecords.get() > 0) {
+      return null;
+    }
+    Span span = arena.spanOf(entry.address);
+    int head = Entry.recordBytes(Entry.WIDE | Entry.TTL, keyLength, 0);
+    return span != null && entry.valueOffset - head >= span.offset() ? span : null;
+  }
+
+  /**
+   * Stores a record whose value is that of {@code from}, by overwriting the header and key before
+   * it. {@code from} is the same entry as {@code to}, or a record that has been freed.
+   */
+  void storeAround(Entry to, Entry from, Span span, long expireAt) {
+    int oldBase = from.base;
+    int offset = from.valueOffset;
+    byte[] unused = to.keyBytes(); // copies a key that is only in the record
+    offering(
+        span,
+        offset,
+        from.valueBytes(),
+        () -> storeLike(to, from, expireAt, NEVER, from.access(), false));
+    assert to.chunk == span.buffer() && to.valueOffset == offset;
+    span.setUse(Span.Use.DATA); // freeing the old record has counted it as deleted
+    if (oldBase < to.base) {
+      Buffers.fill(to.chunk, oldBase, to.base, (byte) 0);
+    }
+  }
+
+  /**
    * Like {@link #store}, but for a string with a media type. The type must be shorter than 32 KiB,
    * and is empty if there is none.
    */
@@ -750,6 +804,16 @@ public final class Partition {
     return arena.adopt(offer.span, offer.offset + offer.length - recordBytes, recordBytes);
   }
 
+  private int allocateWithHeadroom(int bytes) {
+    Span span = shard.slabs().tryAllocate(HEADROOM + Arena.blockBytes(bytes));
+    int address = 0;
+    if (span != null) {
+      address = arena.adopt(span, span.offset() + HEADROOM, bytes);
+      span.release();
+    }
+    return address != 0 ? address : arena.allocate(bytes);
+  }
+
   /**
    * Allocates a block for a key's record, and adds the key to the expiry indexes if it or its hash
    * fields expire.
@@ -757,7 +821,7 @@ public final class Partition {
   private int allocateFor(Entry entry, long expireAt, long fieldsExpireAt, int bytes) {
     int address = offered == null ? 0 : adoptOffered(offered, bytes);
     if (address == 0) {
-      address = arena.allocate(bytes);
+      address = bytes < STATIONARY_MIN ? arena.allocate(bytes) : allocateWithHeadroom(bytes);
     }
     if (expireAt == NEVER && fieldsExpireAt == NEVER) {
       return address;
@@ -826,7 +890,13 @@ public final class Partition {
 
   /** Sets when the entry's key expires; {@link #NEVER} removes the expiry. */
   public void setExpiry(Entry entry, long expireAt) {
-    storeLike(entry, entry, expireAt, entry.fieldsExpireAt(), entry.access(), true);
+    beforeChange(entry);
+    Span span = spanToKeep(entry, this, entry.keyLength);
+    if (span != null) {
+      storeAround(entry, entry, span, expireAt);
+    } else {
+      storeLike(entry, entry, expireAt, entry.fieldsExpireAt(), entry.access(), true);
+    }
   }
 
   /**

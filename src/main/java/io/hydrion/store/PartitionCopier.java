@@ -1,6 +1,7 @@
 package io.hydrion.store;
 
 import io.hydrion.memory.NoMemoryException;
+import io.hydrion.memory.Span;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
@@ -88,6 +89,11 @@ public final class PartitionCopier {
       fromPartition.takeObject(from);
       return;
     }
+    Span span = fromPartition.spanToKeep(from, partition, to.keyLength);
+    if (span != null) {
+      moveString(to, fromPartition, from, span);
+      return;
+    }
     if (!from.isLinked()
         || (fromPartition != partition && fromPartition.arenaOf(from) == fromPartition.arena())) {
       storeCopy(to, fromPartition, from, from.access());
@@ -110,6 +116,20 @@ public final class PartitionCopier {
     putRoot(to, ByteBuffer.wrap(root), handedOver);
     to.setAccess(from.access());
     partition.setRequiresRedis88(to, from.requiresRedis88());
+  }
+
+  /** Hands a large string's memory over to another key, and leaves the source an empty string. */
+  private void moveString(Entry to, Partition fromPartition, Entry from, Span span) {
+    Entry old = fromPartition.load(new Entry(), from.slot, from.element());
+    long expireAt = old.expireAt();
+    span.retain();
+    try {
+      fromPartition.store(from, ValueType.STRING, Encoding.RAW, 0, expireAt, old.access(), false);
+      partition.storeAround(to, old, span, expireAt);
+      to.setAccess(old.access());
+    } finally {
+      span.release();
+    }
   }
 
   private void putRoot(Entry entry, ByteBuffer root, @Nullable Arena own) {
