@@ -39,7 +39,9 @@ final class LargeRecords {
    * twice.
    *
    * Only one snapshot at a time may take images. A concurrent one encodes a large record at once
-   * when it is about to change, and the others after the first snapshot has ended.
+   * when it is about to change, and the others after the first snapshot has ended. But a walker
+   * that holds shard locks throughout, as in DEBUG RELOAD, cannot wait for a snapshot that needs
+   * them. It encodes all records under its locks, where they cannot change.
    */
 
   private static final long WAIT_NANOS = 1_000_000;
@@ -186,9 +188,13 @@ final class LargeRecords {
     }
   }
 
-  /** Writes the deferred large records, after all other records have been captured. */
-  void writeAll() {
-    while (!mayImage && !deferredKeys.isEmpty() && !snapshot.isAborted()) {
+  /**
+   * Writes the deferred large records, after all other records have been captured.
+   *
+   * @param mayWait false if the caller holds a shard's lock
+   */
+  void writeAll(boolean mayWait) {
+    while (mayWait && !mayImage && !deferredKeys.isEmpty() && !snapshot.isAborted()) {
       LockSupport.parkNanos(WAIT_NANOS);
       mayImage = imaging.compareAndSet(false, true);
     }

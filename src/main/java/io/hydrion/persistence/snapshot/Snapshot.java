@@ -435,7 +435,7 @@ public final class Snapshot {
       for (Part part : parts) {
         part.walk();
       }
-      large.writeAll();
+      large.writeAll(parts.stream().noneMatch(part -> part.shard.isHeld()));
       parts.forEach(Part::end);
       coldParts.forEach(this::writeCold);
     } catch (RuntimeException | Error e) {
