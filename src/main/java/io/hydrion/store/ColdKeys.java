@@ -656,8 +656,12 @@ public final class ColdKeys {
   /**
    * Rebuilds the full record for a stub read from disk, and passes it to a consumer that must not
    * retain it. Needs no lock.
+   *
+   * @param isCurrent whether the key is unchanged since the stub was read. If not, the pieces of
+   *     its value may be gone or belong to another value, and the consumer is not called.
    */
-  private void open(DiskTier.View from, Entry stub, BiConsumer<Partition, Entry> to) {
+  private void open(
+      DiskTier.View from, Entry stub, BooleanSupplier isCurrent, BiConsumer<Partition, Entry> to) {
     int length = ColdRecord.bodyLength(stub);
     if (length <= PIECE) {
       ColdRecord.open(partition, stub, stub.chunk.array(), stub.recordBytes(), serializer, to);
@@ -667,7 +671,9 @@ public final class ColdKeys {
     TierKey key = keyOf(stub);
     for (int at = 0; at < length; at += PIECE) {
       byte[] piece = from.get(key.piece(at));
-      if (piece == null) {
+      if (!isCurrent.getAsBoolean()) {
+        return;
+      } else if (piece == null) {
         throw TierException.damaged("a piece of a value is missing");
       }
       System.arraycopy(piece, 0, body, at, Math.min(PIECE, length - at));
@@ -684,7 +690,7 @@ public final class ColdKeys {
     if (stored == null) {
       throw TierException.damaged("a value is missing");
     }
-    open(disk.current(), stored, to);
+    open(disk.current(), stored, () -> true, to);
   }
 
   /**
@@ -778,9 +784,7 @@ public final class ColdKeys {
         (from, record) -> {
           shard.lock();
           try {
-            if (!partition.isDropped()
-                && versions[stripe] == version
-                && needsRead(entry, withValue)) {
+            if (hasVersion(stripe, version) && needsRead(entry, withValue)) {
               long before = partition.memory();
               install(entry, stub, bits, from, record);
               taken[0] = partition.memory() - before;
@@ -790,11 +794,21 @@ public final class ColdKeys {
           }
         };
     if (withValue) {
-      open(disk.current(), stub, installer);
+      open(disk.current(), stub, () -> hasVersion(stripe, version), installer);
     } else {
       installer.accept(partition, stub);
     }
     return taken[0];
+  }
+
+  /** Whether no key of a stripe has changed on disk since the stripe had this version. */
+  private boolean hasVersion(int stripe, int version) {
+    shard.lock();
+    try {
+      return !partition.isDropped() && versions[stripe] == version;
+    } finally {
+      shard.unlock();
+    }
   }
 
   // ---- scans (stubs read from disk are detached records, outside any partition)
@@ -904,7 +918,7 @@ public final class ColdKeys {
     Predicate<Entry> visit =
         stub -> {
           place[0] = TierKey.place(stub.slot, stub.hash) + 1;
-          open(snapshot, stub, (in, record) -> goesOn[0] = visitor.test(in, record));
+          open(snapshot, stub, () -> true, (in, record) -> goesOn[0] = visitor.test(in, record));
           return goesOn[0];
         };
     for (long leap = 1; place[0] < end && goesOn[0]; ) {

@@ -19,6 +19,7 @@ import io.hydrion.store.tier.DiskTier;
 import io.hydrion.store.type.ValueTypes;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.Integration;
+import io.hydrion.testing.LogLines;
 import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RandomCommands;
 import io.hydrion.testing.StoreServers;
@@ -253,6 +254,41 @@ class TieringTest extends StoreServers {
       faults().afterRead.set(overtake);
       assertThat(wire.ask("STRLEN key-" + other)).isEqualTo(":500");
     }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"SET", "SET and move to disk", "DEL"})
+  void largeValueThatIsReplacedWhileItIsRead_isNotReportedAsDamage(String change)
+      throws IOException {
+    Hydrion server = startWith("", "storage-engine faulty");
+    HydrionClient client = in(server, "s");
+    Runnable awaitOnDisk =
+        () -> await().until(() -> number(server, "s", "keys_on_disk") == 1 && isSmall(server));
+    check(client, "SETRANGE large 700000 v", 700_001L);
+    awaitOnDisk.run();
+    faults()
+        .afterRead
+        .set(
+            () -> {
+              if (change.equals("SET and move to disk")) {
+                check(client, "SET large " + "n".repeat(520_000), "OK");
+                awaitOnDisk.run();
+              } else {
+                run(client, change.equals("SET") ? "SET large new" : "DEL large");
+              }
+            });
+    try (LogLines log = new LogLines(Tiering.class.getName());
+        WireClient wire = new WireClient(server.port())) {
+      assertThat(wire.ask("SELECT s")).isEqualTo("+OK");
+      assertThat(wire.ask("STRLEN large"))
+          .isNotEqualTo(":700001")
+          .isEqualTo(":" + run(client, "STRLEN large"));
+      assertThat(log.lines()).isEmpty();
+    }
+  }
+
+  private static boolean isSmall(Hydrion server) {
+    return number(server, "s", "used_memory") < LIMIT / 2;
   }
 
   @Test
