@@ -70,9 +70,10 @@ public final class AppendLog implements Closeable {
    *
    * After a failure the fields mean: failure, nothing is acknowledged; isStopped, nothing is
    * written; isDropping, nothing is kept. A full disk sets the first two, and writing the queue
-   * clears them; a cut waits in the queue, since its snapshot may not fit on the disk. Any other failure sets all three: a cut then clears isDropping; the thread that
-   * changes the file clears isStopped, with a file that is not yet part of the log; and failure is
-   * cleared when the snapshot of that moment is installed.
+   * clears them; a cut waits in the queue, since its snapshot may not fit on the disk. Any other
+   * failure sets all three: a cut then clears isDropping; the thread that changes the file clears
+   * isStopped, with a file that is not yet part of the log; and failure is cleared when the
+   * snapshot of that moment is installed.
    */
 
   /**

@@ -165,7 +165,9 @@ final class LogHealth {
     buffer.lock.lock();
     try {
       LogFailure why = failure;
-      if (why != null && why.heals()) {
+      // Do not clear the disk-full failure if a rewrite has begun to recover the log: the new file
+      // is valid only once the rewrite's snapshot is installed.
+      if (why != null && why.heals() && restart == null) {
         set(null);
         isStopped = false;
       }
