@@ -8,6 +8,7 @@ import io.hydrion.execution.change.KeyChange.Reason;
 import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
+import io.hydrion.memory.SlabAllocator.Promise;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.spec.CommandFlags;
@@ -464,8 +465,11 @@ public final class Database implements AggregateValue.Owner {
    */
   public void storeCopy(Entry to, int fromDatabase, Entry from) {
     requireFit(to, partition(fromDatabase, from), from);
-    signals.replaced(to);
-    partition(to).copier().storeCopy(to, partition(fromDatabase, from), from, added(to));
+    long bytes = partition(fromDatabase, from).bytesOf(from);
+    try (Promise promise = keyspace.slabs().promise(from.isLinked() ? bytes : 0)) {
+      signals.replaced(to);
+      partition(to).copier().storeCopy(to, partition(fromDatabase, from), from, added(to));
+    }
     stored(to, from.isBlessed());
   }
 

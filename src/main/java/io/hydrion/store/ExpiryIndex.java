@@ -3,9 +3,12 @@ package io.hydrion.store;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragStep;
+import it.unimi.dsi.fastutil.ints.Int2LongMap;
+import it.unimi.dsi.fastutil.ints.Int2LongOpenHashMap;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.Arrays;
 import java.util.function.LongConsumer;
+import java.util.function.LongSupplier;
 import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -15,6 +18,19 @@ import org.jspecify.annotations.Nullable;
  * read without it.
  */
 final class ExpiryIndex {
+  /*
+   * A slot with something due must be scanned to find it, and one with many keys or a large hash
+   * nearly always has. So each slot has a token bucket for scanning in vain: for the keys and fields
+   * that a scan visits, less the bytes that it frees. A rare expiry is found at once, a wave is
+   * removed at full speed, and only a trickle among very many others waits for some seconds.
+   */
+  private static final int SCANS_PER_MILLI = 50;
+
+  private static final long BURST_MILLIS = 10_000;
+
+  /** The time at which a scan ignores the slots' limits. */
+  static final long UNPACED = Long.MAX_VALUE;
+
   private final int slotMask;
 
   /** The index of the expiring keys. Null until the first key is added. */
@@ -32,9 +48,14 @@ final class ExpiryIndex {
   private int slot;
   private long cursor;
   private long min = Partition.NEVER;
+  private long inVain;
+
+  /** The monotonic time from which a slot may be scanned again. Most slots have none. */
+  private final Int2LongMap restsUntil = new Int2LongOpenHashMap(0);
 
   ExpiryIndex(int slots) {
     slotMask = slots - 1;
+    restsUntil.defaultReturnValue(Long.MIN_VALUE);
   }
 
   /** The number of keys in the expiry index. */
@@ -65,7 +86,7 @@ final class ExpiryIndex {
   /**
    * Adds an element that is not present yet.
    *
-   * @throws NoMemoryException when there is no memory for it; nothing has changed then
+   * @throws NoMemoryException when the slot has too many keys; nothing has changed then
    */
   void add(Arena arena, int toSlot, long element, long at) {
     KeyIndex to = index;
@@ -118,16 +139,20 @@ final class ExpiryIndex {
    * Continues where the last scan stopped, until all slots have been scanned once or about {@code
    * most} work has been done.
    *
+   * @param paceMillis the monotonic time, or {@link #UNPACED}
+   * @param memory returns the bytes that the partition holds
    * @param time returns an element's deadline
    * @return the work done; less than {@code most} when all slots have been scanned
    */
-  int walk(long now, int most, LongUnaryOperator time, Due due) {
+  int walk(
+      long now, long paceMillis, int most, LongSupplier memory, LongUnaryOperator time, Due due) {
     int done = 0;
     LongArrayList elements = new LongArrayList();
     // Collects the expired elements, and tracks the earliest deadline among the others.
     LongConsumer sieve =
         element -> {
           long at = time.applyAsLong(element);
+          inVain++;
           if (at <= now) {
             elements.add(element);
           } else if (at < min) {
@@ -139,7 +164,8 @@ final class ExpiryIndex {
     int last = cursor == 0 ? slotMask : slotMask + 1;
     for (int steps = 0; steps <= last && done < most && index != null; ) {
       int at = slot;
-      if (index.size(at) == 0 || (cursor == 0 && soonest[at] > now)) {
+      if (index.size(at) == 0
+          || (cursor == 0 && (soonest[at] > now || restsUntil.get(at) > paceMillis))) {
         nextSlot();
         steps++;
         continue;
@@ -147,6 +173,7 @@ final class ExpiryIndex {
       if (cursor == 0) {
         soonest[at] = Partition.NEVER;
         min = Partition.NEVER;
+        inVain = 0;
       }
       elements.clear();
       cursor = index.scan(at, cursor, sieve);
@@ -157,7 +184,14 @@ final class ExpiryIndex {
         steps++;
       }
       for (int i = 0; i < elements.size(); i++) {
-        done += due.fallsDue(at, elements.getLong(i));
+        long before = memory.getAsLong();
+        int work = due.fallsDue(at, elements.getLong(i));
+        done += work;
+        inVain += work - (before - memory.getAsLong());
+      }
+      if (cursor == 0 && inVain >= 4 * SCANS_PER_MILLI && paceMillis != UNPACED) {
+        long from = Math.max(restsUntil.get(at), paceMillis - BURST_MILLIS);
+        restsUntil.put(at, from + inVain / SCANS_PER_MILLI);
       }
     }
     return done;

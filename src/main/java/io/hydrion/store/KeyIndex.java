@@ -31,6 +31,8 @@ final class KeyIndex {
    */
   private static final int LOG_MIN = 2;
   private static final int LOG_MAX = 26;
+
+  static final int SLOT_KEYS_MAX = (1 << LOG_MAX) / 4 * 3;
   private static final int LOG_MASK = 0x3f;
   private static final int SIZE_SHIFT = 6;
   private static final int SIZE_MASK = (1 << 26) - 1;
@@ -221,7 +223,7 @@ final class KeyIndex {
   /** Moves a slot's elements to a table of {@code 1 << log} buckets. */
   private void resize(int slot, int log) {
     if (log > LOG_MAX) {
-      throw new NoMemoryException("a slot holds at most " + (1 << LOG_MAX) / 4 * 3 + " keys");
+      throw new NoMemoryException("a slot holds at most " + SLOT_KEYS_MAX + " keys");
     }
     long old = tables[slot];
     int address = arena.allocate(8 << log);

@@ -267,6 +267,9 @@ public final class PartitionScanner {
     return entry.position >= 0;
   }
 
+  /** Makes a search for expired keys or fields scan every slot that has something due. */
+  public static final long UNPACED = ExpiryIndex.UNPACED;
+
   /** Receives each expired key before the partition removes it. */
   @FunctionalInterface
   public interface ExpiryVisitor {
@@ -277,15 +280,19 @@ public final class PartitionScanner {
    * Removes expired keys, continuing where the last call stopped, until all slots or about {@code
    * keysMax} keys have been scanned.
    *
+   * @param paceMillis the monotonic time, by which slots rest after fruitless scans; or {@link
+   *     #UNPACED}
    * @return how many keys were scanned; fewer than {@code keysMax} when all slots have been
    */
-  public int expireDue(long now, int keysMax, Entry entry, ExpiryVisitor visitor) {
+  public int expireDue(long now, long paceMillis, int keysMax, Entry entry, ExpiryVisitor visitor) {
     assert shard.isHeld();
     return partition
         .expiries(false)
         .walk(
             now,
+            paceMillis,
             keysMax,
+            partition::memory,
             element -> {
               partition.load(entry, shard.firstSlot(), element);
               return entry.expireAt();
@@ -315,15 +322,19 @@ public final class PartitionScanner {
    * Passes hashes with expired fields to the visitor, continuing where the last call stopped, until
    * all slots or about {@code most} hashes and fields have been scanned.
    *
+   * @param paceMillis as for {@link #expireDue}
    * @return how many were scanned; fewer than {@code most} when all slots have been
    */
-  public int expireFieldsDue(long now, int most, Entry entry, FieldExpiryVisitor visitor) {
+  public int expireFieldsDue(
+      long now, long paceMillis, int most, Entry entry, FieldExpiryVisitor visitor) {
     assert shard.isHeld();
     return partition
         .expiries(true)
         .walk(
             now,
+            paceMillis,
             most,
+            partition::memory,
             element -> {
               partition.load(entry, shard.firstSlot(), element);
               return entry.fieldsExpireAt();

@@ -204,7 +204,12 @@ class PartitionTest {
     int looked =
         partition()
             .scanner()
-            .expireDue(now, most, new Entry(), entry -> gone.add(new String(entry.copyKey())));
+            .expireDue(
+                now,
+                PartitionScanner.UNPACED,
+                most,
+                new Entry(),
+                entry -> gone.add(new String(entry.copyKey())));
     for (String key : gone) {
       assertThat(model.remove(key).expireAt).isLessThanOrEqualTo(now);
       check(key);
@@ -219,7 +224,8 @@ class PartitionTest {
     }
     now += 2_500;
     for (int calls = 0;
-        partition().scanner().expireDue(now, 16, new Entry(), entry -> {}) >= 16;
+        partition().scanner().expireDue(now, PartitionScanner.UNPACED, 16, new Entry(), entry -> {})
+            >= 16;
         calls++) {
       assertThat(calls).isLessThan(10_000);
     }

@@ -2,6 +2,7 @@ package io.hydrion.execution.expiry;
 
 import static io.hydrion.config.Directives.ACTIVE_EXPIRE_EFFORT;
 import static io.hydrion.config.Directives.HZ;
+import static io.hydrion.store.PartitionScanner.UNPACED;
 
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
@@ -132,7 +133,7 @@ public final class ActiveExpiry {
         boolean hasMore = true;
         while (hasMore) {
           try {
-            hasMore = expireFields(keyspace.shard(i), db, entry);
+            hasMore = expireFields(keyspace.shard(i), db, entry, UNPACED);
           } catch (ShardBusyException busy) {
             Thread.yield(); // no command runs yet, so only brief background work holds shards
           }
@@ -154,7 +155,7 @@ public final class ActiveExpiry {
         () -> {
           long capped = timeCapReached;
           try {
-            run(CYCLE_NANOS_MAX);
+            run(CYCLE_NANOS_MAX, UNPACED);
           } catch (RuntimeException | Error e) {
             isDone.completeExceptionally(e);
           }
@@ -168,8 +169,12 @@ public final class ActiveExpiry {
   }
 
   /** Removes expired keys and fields, for at most this many nanoseconds. */
-  // Only the cron thread updates the counters.
   public void run(long budgetNanos) {
+    run(budgetNanos, context.clock().monotonicMillis());
+  }
+
+  // Only the cron thread updates the counters.
+  private void run(long budgetNanos, long paceMillis) {
     if (isOn() && flags.expiresLocalKeys()) {
       try {
         expireLocalKeys();
@@ -183,7 +188,7 @@ public final class ActiveExpiry {
     executor.localExpiries().clear();
     worker.readClock();
     long began = context.clock().nanos();
-    if (!removeUntil(began + budgetNanos)) {
+    if (!removeUntil(began + budgetNanos, paceMillis)) {
       timeCapReached = timeCapReached + 1;
     }
     long elapsed = context.clock().nanos() - began;
@@ -232,12 +237,12 @@ public final class ActiveExpiry {
    * Removes expired keys and fields, starting at the shard where the last call stopped. Returns
    * false if time ran out before all shards were visited.
    */
-  private boolean removeUntil(long deadline) {
+  private boolean removeUntil(long deadline, long paceMillis) {
     Keyspace keyspace = context.keyspace();
     Entry entry = new Entry();
     for (int i = 0; i < keyspace.shardCount(); i++) {
       try {
-        if (!removeUntil(deadline, keyspace.shard(nextShard), entry)) {
+        if (!removeUntil(deadline, paceMillis, keyspace.shard(nextShard), entry)) {
           return false;
         }
       } catch (ShardBusyException busy) {
@@ -250,17 +255,21 @@ public final class ActiveExpiry {
 
   private void visit(Shard shard) {
     worker.readClock();
-    removeUntil(context.clock().nanos() + VISIT_NANOS_MAX, shard, new Entry());
+    removeUntil(
+        context.clock().nanos() + VISIT_NANOS_MAX,
+        context.clock().monotonicMillis(),
+        shard,
+        new Entry());
     worker.forgetValues();
   }
 
   /** Removes a shard's expired keys and fields. Returns false if time ran out first. */
-  private boolean removeUntil(long deadline, Shard shard, Entry entry) {
+  private boolean removeUntil(long deadline, long paceMillis, Shard shard, Entry entry) {
     for (int db = 0, databases = context.keyspace().databases(); db < databases; db++) {
       boolean hasMore = shard.partition(db) != null;
       while (hasMore) {
-        boolean hasMoreKeys = expireKeys(shard, db, entry);
-        hasMore = expireFields(shard, db, entry) || hasMoreKeys;
+        boolean hasMoreKeys = expireKeys(shard, db, entry, paceMillis);
+        hasMore = expireFields(shard, db, entry, paceMillis) || hasMoreKeys;
         if (hasMore && context.clock().nanos() > deadline) {
           return false;
         }
@@ -288,7 +297,7 @@ public final class ActiveExpiry {
   }
 
   /** Removes one batch of expired keys. Returns false when the partition has no more. */
-  private boolean expireKeys(Shard shard, int database, Entry entry) {
+  private boolean expireKeys(Shard shard, int database, Entry entry, long paceMillis) {
     Partition seen = shard.partition(database);
     if (seen == null || seen.expiring() == 0) {
       return false;
@@ -297,12 +306,13 @@ public final class ActiveExpiry {
         (partition, db) ->
             partition
                 .scanner()
-                .expireDue(worker.nowMillis(), KEYS_PER_STEP, entry, db.signals()::expired);
+                .expireDue(
+                    worker.nowMillis(), paceMillis, KEYS_PER_STEP, entry, db.signals()::expired);
     return step(shard, database, step) >= KEYS_PER_STEP;
   }
 
   /** Removes one batch of expired hash fields. Returns false when the partition has no more. */
-  private boolean expireFields(Shard shard, int database, Entry entry) {
+  private boolean expireFields(Shard shard, int database, Entry entry, long paceMillis) {
     Partition seen = shard.partition(database);
     if (seen == null || seen.fieldExpiring() == 0) {
       return false;
@@ -313,6 +323,7 @@ public final class ActiveExpiry {
                 .scanner()
                 .expireFieldsDue(
                     worker.nowMillis(),
+                    paceMillis,
                     FIELDS_PER_STEP,
                     entry,
                     hash -> db.sweep(hash, FIELDS_PER_STEP));

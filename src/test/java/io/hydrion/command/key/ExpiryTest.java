@@ -10,6 +10,7 @@ import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
+import io.hydrion.store.PartitionScanner;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.type.ValueTypes;
@@ -71,6 +72,7 @@ class ExpiryTest {
             .scanner()
             .expireDue(
                 clock.millis() + 2_000,
+                PartitionScanner.UNPACED,
                 KEYS_PER_STEP,
                 new Entry(),
                 entry -> removed.incrementAndGet());

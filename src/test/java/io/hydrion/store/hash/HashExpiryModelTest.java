@@ -6,6 +6,7 @@ import io.hydrion.store.CountedSizes;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ModelTest;
 import io.hydrion.store.Partition;
+import io.hydrion.store.PartitionScanner;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.util.Buffers;
@@ -207,6 +208,7 @@ class HashExpiryModelTest extends ModelTest {
           .scanner()
           .expireFieldsDue(
               now + 1_000_000,
+              PartitionScanner.UNPACED,
               Integer.MAX_VALUE,
               new Entry(),
               e -> {

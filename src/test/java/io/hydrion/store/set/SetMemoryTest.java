@@ -10,6 +10,7 @@ import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
+import io.hydrion.store.PartitionScanner;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.type.ValueDraft;
@@ -261,7 +262,9 @@ class SetMemoryTest {
       partition(0, entry).setExpiry(entry, 2_000);
       check(0, "k", "k", size);
       Entry walker = new Entry();
-      partition(0, entry).scanner().expireDue(2_000, Integer.MAX_VALUE, walker, expired -> {});
+      partition(0, entry)
+          .scanner()
+          .expireDue(2_000, PartitionScanner.UNPACED, Integer.MAX_VALUE, walker, expired -> {});
       assertThat(find(0, "k").exists()).isFalse();
       assertNothingLeft();
     }
