@@ -34,6 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
  * and counters on four threads, whose clients are killed or leave without reading their replies.
  */
 class CopiesAgreeTest {
+  private static final int ROUNDS = 3;
   private static final int CLIENTS = 8;
   private static final int CONNECTIONS = 10;
   private static final int PIPELINES = 5;
@@ -79,24 +80,29 @@ class CopiesAgreeTest {
 
   @Test
   @Integration
-  void fewRounds() throws Exception {
-    run(2);
+  void oneRun() throws Exception {
+    run(new SplittableRandom(TestSeed.get()));
   }
 
   @Test
   @NightlyRandom
-  void manyRounds() throws Exception {
-    run(TestEffort.times(30));
+  void manyRuns() throws Exception {
+    SplittableRandom random = new SplittableRandom(TestSeed.get());
+    for (int i = 0; i < TestEffort.times(6); i++) {
+      run(random);
+    }
   }
 
   private Hydrion start(String name, String... settings) throws IOException {
-    Path own = Files.createDirectory(directory.resolve(name));
+    Path own = Files.createTempDirectory(directory, name);
     String[] common = {"io-threads", "4", "repl-diskless-sync-delay", "0"};
     return Hydrion.start(KeptServers.config(own, common, settings));
   }
 
-  private void run(int rounds) throws Exception {
-    SplittableRandom random = new SplittableRandom(TestSeed.get());
+  /** Starts new servers, so that the log, which is loaded after each round, stays short. */
+  private void run(SplittableRandom random) throws Exception {
+    sentIncrements.set(0);
+    answeredIncrements.set(0);
     try (Hydrion primary = start("primary", "appendonly", "yes");
         Hydrion replica = start("replica", "replicaof", "127.0.0.1 " + primary.port());
         TestSocket control = new TestSocket(primary.port());
@@ -111,7 +117,7 @@ class CopiesAgreeTest {
         call(control, "RPUSH ring0 job" + i);
       }
       int sessions = TestServers.engine(primary).context().sessions().all().size();
-      for (int round = 0; round < rounds; round++) {
+      for (int round = 0; round < ROUNDS; round++) {
         List<Callable<Void>> clients = new ArrayList<>();
         for (int i = 0; i < CLIENTS; i++) {
           SplittableRandom own = random.split();
