@@ -33,10 +33,11 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>While the journal has no reader, nothing is kept and naming an effect costs next to nothing.
  *
- * <p>A record may use all free memory. Whoever adds much to it asks for {@linkplain #hasRoom room}
- * before the first change; adding itself does not fail. A record that cannot be replayed, because
- * it has outgrown even the reserve or its command has failed half-way, is dropped whole. The
- * journal then gets a {@linkplain Journal#appendGap gap} that only a snapshot can fill.
+ * <p>A record may use the free memory, less a {@link #margin}. Whoever adds much to it asks for
+ * {@linkplain #hasRoom room} before the first change; adding itself does not fail. A record that
+ * cannot be replayed, because it has outgrown even the reserve or its command has failed half-way,
+ * is dropped whole. The journal then gets a {@linkplain Journal#appendGap gap} that only a snapshot
+ * can fill.
  */
 public final class Effects {
 
@@ -168,7 +169,13 @@ public final class Effects {
     return !isKept
         || size <= SlabAllocator.SMALL_MAX
         // A record with several parts is copied for each destination.
-        || (size <= RECORD_MAX && slabs.hasRoom(more + (parts.isEmpty() ? 0 : 2 * size)));
+        || (size <= RECORD_MAX
+            && slabs.hasRoom(more + (parts.isEmpty() ? margin(size) : 2 * size)));
+  }
+
+  /** The memory that must stay free beside a record, since a restart reads it into one array. */
+  static long margin(long recordBytes) {
+    return recordBytes / 3;
   }
 
   /**
@@ -337,7 +344,9 @@ public final class Effects {
   private void open(int inDatabase, int argc) {
     assert missing == 0 : missing + " arguments missing";
     // Effects that nobody could refuse, such as expiries, may be far larger than what causes them.
-    isLost |= buffer.size() > SlabAllocator.SMALL_MAX && budget.isOverdrawn(2);
+    isLost |=
+        buffer.size() > SlabAllocator.SMALL_MAX
+            && slabs.availableBytes() + 2 * budget.reserveBytes() < margin(buffer.size());
     if (isLost) {
       buffer.clear();
     }

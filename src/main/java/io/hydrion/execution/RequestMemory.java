@@ -255,7 +255,11 @@ public final class RequestMemory {
       worker.effects().requireRoom(logged);
       // The copies are on the heap, which shares the memory. The keys that were evicted for the
       // transaction make up for that, by leaving space within the slabs.
-      promise = slabs.promise(storedBytes + logged + Math.max(0, queuedBytes - slabs.idleBytes()));
+      promise =
+          slabs.promise(
+              storedBytes
+                  + logged
+                  + Math.max(Effects.margin(logged), queuedBytes - slabs.idleBytes()));
     }
     isAdmittedWhole = true;
   }
@@ -299,7 +303,7 @@ public final class RequestMemory {
   public void checkDataLimit() {
     MemoryBudget server = worker.context().budget();
     if (worker.request().memory().isAdmittedWhole
-        ? server.isOverdrawn(1)
+        ? slabs.isFull() && slabs.availableBytes() < -server.reserveBytes()
         : slabs.isFull()
             || (!request.isReplaying() && server.machineExcess() > server.capacity() / 32)) {
       throw NoMemoryException.forData(request.byteCount());

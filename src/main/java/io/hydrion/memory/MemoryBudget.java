@@ -326,11 +326,11 @@ public final class MemoryBudget implements AutoCloseable {
   }
 
   /**
-   * Whether the slabs exceed their limit by more than this many reserves. Admitted work may use up
-   * one, and its log record a second. A server can still load that much.
+   * How far an admitted transaction may overdraw the slabs. Its log record may take as much again,
+   * and a server can still load both.
    */
-  public boolean isOverdrawn(int reserves) {
-    return slabs.isFull() && slabs.availableBytes() < -reserves * (total / 64);
+  public long reserveBytes() {
+    return total / 64;
   }
 
   /** The most that maxmemory can be on this machine. */
