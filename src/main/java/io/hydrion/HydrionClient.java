@@ -1,6 +1,7 @@
 package io.hydrion;
 
 import io.hydrion.execution.Worker;
+import io.hydrion.execution.session.Departure;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.OwnedBytes;
@@ -185,20 +186,20 @@ public final class HydrionClient implements AutoCloseable {
       result.whenComplete((reply, failure) -> tasks.add(() -> {}));
     }
     InterruptedException interrupt = null;
-    boolean isGivenUp = false;
     while (!result.isDone()) {
       try {
         tasks.take().run();
       } catch (InterruptedException e) {
         interrupt = e;
-        isGivenUp |= connection.cancelWait();
+        connection.session().leave(Departure.INTERRUPT);
       }
     }
     if (interrupt != null) {
+      connection.session().endInterrupt();
       Thread.currentThread().interrupt();
-    }
-    if (isGivenUp) {
-      throw new IllegalStateException("interrupted while a command was blocked", interrupt);
+      if (!result.isCompletedExceptionally() && result.join().length() == 0) {
+        throw new IllegalStateException("interrupted while a command was blocked", interrupt);
+      }
     }
     try {
       return result.join();
@@ -265,6 +266,7 @@ public final class HydrionClient implements AutoCloseable {
       closed = true;
       // Close the connection first: that ends any blocked call, which holds the monitor that
       // release() needs.
+      connection.session().leave(Departure.CLOSE);
       connection.close();
       release();
     }

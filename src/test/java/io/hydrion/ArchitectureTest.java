@@ -371,7 +371,8 @@ class ArchitectureTest {
             "ReplicationApplier",
             "SlotFilter",
             // These implement a part of specific commands.
-            "InfoSections", // SHUTDOWN and XREADGROUP
+            "BlockedClients", // XREADGROUP
+            "InfoSections", // SHUTDOWN
             "InvalidationRelay", // CLIENT TRACKING
             "Throttle", // AUTH and HELLO
             "Tracker"); // CLIENT CACHING

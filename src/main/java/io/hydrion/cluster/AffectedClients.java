@@ -120,8 +120,8 @@ final class AffectedClients {
         if (error == null) {
           continue;
         } else if (!proxy.serves(session) || error.equals(Errors.SLOT_NOT_SERVED)) {
-          executor.blocking().refuse(session, error);
-        } else if (executor.blocking().forget(session)) {
+          executor.blocking().refuse(waiter, error);
+        } else if (executor.blocking().takeOver(waiter)) {
           proxy.forwardBlocked(waiter, slot);
         }
       }

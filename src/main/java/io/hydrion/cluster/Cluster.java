@@ -464,7 +464,7 @@ public final class Cluster implements AutoCloseable {
 
   /** Postpones a command on a slot that is being handed over. */
   synchronized void postpone(Session session) {
-    ClientWait wait = session.suspend(ClientWait.Reason.CLUSTER);
+    ClientWait wait = session.suspend(ClientWait.Reason.CLUSTER, () -> pause.forget(session));
     if (held.isEmpty()) {
       wait.resume(); // the slot handover has just ended
     } else {

@@ -11,7 +11,6 @@ import io.hydrion.execution.CommandInterceptor;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.session.ClusterState;
 import io.hydrion.execution.session.Session;
-import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
 import java.util.Arrays;
@@ -73,9 +72,6 @@ abstract sealed class ClusterInterceptor implements CommandInterceptor
       return check(request, view);
     }
     if (request.suspension().mayOffload() && !request.suspension().isRetry()) {
-      if (forwarder.hasAbandonedWait()) {
-        return Errors.CLUSTER_DOWN; // the client has disconnected, so never run its held command
-      }
       // A published message may announce an earlier write, so pub/sub commands wait for all of the
       // client's forwarded commands.
       if (request.command().has(CommandFlags.PUBSUB)

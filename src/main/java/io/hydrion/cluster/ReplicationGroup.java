@@ -8,6 +8,7 @@ import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.config.ConfigException;
 import io.hydrion.execution.Blocking;
 import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.session.BlockedClient;
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
@@ -117,8 +118,8 @@ public final class ReplicationGroup {
    * Begins a client's wait for a primary. The result tells after each failed attempt whether to
    * make another.
    */
-  public BooleanSupplier beginWait(Session session) {
-    return failover.begin(session)::mayRetry;
+  public BooleanSupplier beginWait() {
+    return failover.begin()::mayRetry;
   }
 
   /** Whether this node has a lease, so that its topology names the right primary. */
@@ -177,7 +178,12 @@ public final class ReplicationGroup {
     demotions.incrementAndGet();
     // Drop blocked clients without a reply: client libraries retry a blocking command after a
     // disconnect, but would pass an UNBLOCKED error to the application.
-    context.sessions().all().stream().filter(Session::isRespClient).forEach(blocking::forget);
+    for (Session session : context.sessions().all()) {
+      BlockedClient waiter = session.waiting().waiter();
+      if (waiter != null && session.isRespClient()) {
+        blocking.takeOver(waiter);
+      }
+    }
     if (before.self() != null && !before.topology().hasSlots(cluster.id())) {
       // Finish the demotion without first notifying the other nodes, because no Sentinel has ever
       // reported this node as primary.

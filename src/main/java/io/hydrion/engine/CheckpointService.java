@@ -117,7 +117,7 @@ public final class CheckpointService {
   /** Times out the blocked commands that have a deadline, after the clock has been set back. */
   public void endTimedWaits() {
     for (BlockedClient waiter : List.copyOf(context.waiters().timed())) {
-      engine.executor.blocking().timeOut(waiter.session);
+      engine.executor.blocking().timeOut(waiter);
     }
   }
 

@@ -1,5 +1,7 @@
 package io.hydrion.execution;
 
+import static io.hydrion.execution.session.ClientWait.NOTHING_TO_CANCEL;
+
 import io.hydrion.execution.session.BlockedClient;
 import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.QueuedCommand;
@@ -34,8 +36,8 @@ public final class BackgroundWork {
    * command with its own worker, under the locks of the command's keys, which others may have
    * changed meanwhile. If the command then needs more work, the same thread continues. Such a
    * client is not blocked in Redis's sense: CLIENT UNBLOCK and timeouts do not apply. If it
-   * disconnects, its work still completes, as in Redis; only CLIENT KILL and shutdown interrupt it,
-   * which closes a socket that it is waiting for.
+   * leaves, a query is cancelled, and other work still completes, as in Redis. Only CLIENT KILL and
+   * shutdown interrupt the thread.
    */
   private static final long CLOSE_MILLIS_MAX = 1000;
 
@@ -88,7 +90,7 @@ public final class BackgroundWork {
     Job job =
         new Job(
             session,
-            session.suspend(ClientWait.Reason.OFFLOADED),
+            session.suspend(ClientWait.Reason.OFFLOADED, NOTHING_TO_CANCEL),
             command,
             retained != null,
             request.locks().shardSet(),
@@ -105,7 +107,6 @@ public final class BackgroundWork {
   void resume(BlockedClient waiter, Suspension.Work work) {
     Reservation memory = context.budget().work().reservation(Part.WAITING);
     memory.add(waiter.command.memory());
-    waiter.wait.setReason(ClientWait.Reason.OFFLOADED);
     start(
         new Job(
             waiter.session,
@@ -159,6 +160,10 @@ public final class BackgroundWork {
 
   /** Does one piece of work and finishes the command; returns the work still to do, or null. */
   private Suspension.@Nullable Work runOnce(Job job, Suspension.Work work) {
+    Runnable cancel = work.cancel();
+    job.clientWait.continueAs(
+        cancel == null ? ClientWait.Reason.OFFLOADED : ClientWait.Reason.QUERY,
+        cancel == null ? NOTHING_TO_CANCEL : cancel);
     CommandHandler then = work.then();
     try {
       work.task().run();
@@ -179,7 +184,11 @@ public final class BackgroundWork {
           waiter.await(busy, () -> context.flags().busyPeriods() != busyPeriods);
         } catch (PausedException paused) {
           waiter.close();
+          if (work.continuation() == Suspension.Continuation.STARTS_OVER) {
+            job.clientWait.continueAs(paused.reason, NOTHING_TO_CANCEL);
+          }
           context.pause().awaitNextRound(paused.round);
+          job.clientWait.continueAs(ClientWait.Reason.OFFLOADED, NOTHING_TO_CANCEL);
         }
       }
     } finally {

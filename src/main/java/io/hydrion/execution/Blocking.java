@@ -24,11 +24,12 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Clients blocked on keys (BLPOP and similar), on time (WAIT), or on a signal (EVENT.READ).
+ * Clients blocked on keys (BLPOP and similar), on a condition (WAIT), or on a signal (EVENT.READ).
  * Thread-safe.
  */
 public final class Blocking {
@@ -39,8 +40,8 @@ public final class Blocking {
    * the key exists: a command that finds nothing may be waiting for another type than the next one.
    * The reply goes to the waiting client's own thread, which then resumes its queued commands.
    *
-   * A wait is ended by a served command, the timer (or CLIENT UNBLOCK), and the end of the
-   * connection. The first to set `isDone` wins. A retry holds the waiter's monitor, so that a command
+   * A wait is ended by a served command, the timer (or CLIENT UNBLOCK), its condition, and the
+   * client's departure. The first to set `isDone` wins. A retry holds the waiter's monitor, so that a command
    * is never served after its client has given up, and ending a wait needs no shard lock. If a retry
    * finds a shard locked for long, the timer thread serves the key once the shard is free.
    *
@@ -58,6 +59,9 @@ public final class Blocking {
   private final Keyspace keyspace;
   private final BlockedClients waiters;
   private final AtomicLong order = new AtomicLong();
+
+  /** The conditions that clients wait for. An entry lasts exactly as long as its wait. */
+  private final Map<BlockedClient, BooleanSupplier> conditions = new ConcurrentHashMap<>();
 
   /** When to retry the commands that wait for a key although nobody has changed it. */
   private final Map<DatabaseKey, Long> attempts = new ConcurrentHashMap<>();
@@ -103,8 +107,7 @@ public final class Blocking {
     ClientWait begun =
         request.suspension().isRetry()
             ? Objects.requireNonNull(session.currentWait())
-            : session.suspend(ClientWait.Reason.BLOCKED);
-    begun.setReason(ClientWait.Reason.BLOCKED);
+            : session.suspend(ClientWait.Reason.BLOCKED, ClientWait.NOTHING_TO_CANCEL);
     BlockedClient waiter =
         new BlockedClient(
             session,
@@ -120,10 +123,15 @@ public final class Blocking {
       waiter.cancelSignal = signal.work().last();
     }
 
+    BooleanSupplier condition = wait.condition();
     synchronized (waiter) {
       session.waiting().setWaiter(waiter);
       session.waiting().setBackgroundThread(null);
       waiters.add(waiter);
+      if (condition != null) {
+        conditions.put(waiter, condition);
+      }
+      begun.continueAs(ClientWait.Reason.BLOCKED, () -> end(waiter, out -> {}, false));
     }
     if (waiter.memory() > BlockedClient.UNCOUNTED_MAX) {
       context.clientMemory().update(session);
@@ -133,12 +141,8 @@ public final class Blocking {
     }
     if (signal != null) {
       signal.future().whenComplete((result, failure) -> resume(waiter, signal.work()));
-      if (session.hasLeft()) {
-        session.closeAfterReply(); // as for any blocked client, its later commands do not run
-      }
-      if (Thread.currentThread().isInterrupted() || session.isClosing()) {
-        timeOut(waiter); // the client gave up during the background work before this wait
-      }
+    } else if (condition != null && condition.getAsBoolean()) {
+      timeOut(waiter); // it has become true since the handler looked
     }
   }
 
@@ -152,6 +156,16 @@ public final class Blocking {
         executor.background().resume(waiter, work);
       }
     }
+  }
+
+  /** Ends the waits whose conditions hold. */
+  public void checkConditions() {
+    conditions.forEach(
+        (waiter, condition) -> {
+          if (condition.getAsBoolean()) {
+            timeOut(waiter);
+          }
+        });
   }
 
   /** Retries the commands that wait for a key at the given time, or earlier. */
@@ -273,7 +287,14 @@ public final class Blocking {
   /** Ends the wait of a client, if it is blocked, with an error. */
   public void refuse(Session session, String error) {
     BlockedClient waiter = session.waiting().waiter();
-    if (waiter != null && end(waiter, out -> out.error(error), false)) {
+    if (waiter != null) {
+      refuse(waiter, error);
+    }
+  }
+
+  /** Ends a wait with an error, unless it has already ended. */
+  public void refuse(BlockedClient waiter, String error) {
+    if (end(waiter, out -> out.error(error), false)) {
       countFailure(waiter);
     }
   }
@@ -285,28 +306,22 @@ public final class Blocking {
     refusals.failed[waiter.command.command().id()]++;
   }
 
-  /** Ends the wait of a client, if it is blocked, as if it had timed out. */
-  public void timeOut(Session session) {
-    BlockedClient waiter = session.waiting().waiter();
-    if (waiter != null) {
-      timeOut(waiter);
-    }
-  }
-
-  /** The reply to a timeout says that the keys are empty, so it has the barrier of a read. */
-  private boolean timeOut(BlockedClient waiter) {
+  /**
+   * Ends a wait as if it had timed out, and returns false if it has already ended. The reply says
+   * that the keys are empty, so it has the barrier of a read.
+   */
+  public boolean timeOut(BlockedClient waiter) {
     return end(waiter, waiter.timeoutReply, waiter.command.command().revealsData());
   }
 
   private boolean end(BlockedClient waiter, Consumer<RespWriter> reply, boolean revealsData) {
-    if (!finish(waiter)) {
+    if (!takeOver(waiter)) {
       return false;
     }
     RespWriter out = new RespWriter();
     out.setErrorListener(context.telemetry().errors()::count);
     out.setResp3(waiter.session.isResp3());
     reply.accept(out);
-    waiter.session.waiting().setWaiter(null);
     ReplyBarrier barrier =
         revealsData ? executor.barrier(waiter.session, false, out.length()) : ReplyBarrier.NONE;
     waiter.wait.finish(OwnedBytes.wrap(out.toBytes()), barrier);
@@ -330,22 +345,22 @@ public final class Blocking {
       }
       waiter.isDone = true;
       waiters.remove(waiter);
+      conditions.remove(waiter);
       return true;
     }
   }
 
   /**
-   * Removes a client that has disconnected or given up.
+   * Stops serving a blocked client here, and leaves the end of its wait to the caller.
    *
-   * @return false when it is not blocked, or its wait is just being ended
+   * @return false if the wait has already ended
    */
-  public boolean forget(Session session) {
-    BlockedClient waiter = session.waiting().waiter();
-    if (waiter == null || !finish(waiter)) {
-      return false;
+  public boolean takeOver(BlockedClient waiter) {
+    boolean isTaken = finish(waiter);
+    if (isTaken) {
+      waiter.session.waiting().setWaiter(null);
     }
-    session.waiting().setWaiter(null);
-    return true;
+    return isTaken;
   }
 
   // ---- serving

@@ -123,7 +123,7 @@ public final class ClientInfo {
     if (session.isInTransaction()) {
       flags.append('x');
     }
-    if (session.isSuspended() && !session.isClosing()) {
+    if (session.isSuspended()) {
       flags.append('b');
     }
     Tracker.Mode tracking = Tracker.optionsOf(session).mode();

@@ -2,6 +2,7 @@ package io.hydrion.execution;
 
 import io.hydrion.execution.change.PostCommandTasks;
 import io.hydrion.execution.session.BlockedClient;
+import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.DatabaseKey;
 import io.hydrion.execution.session.PendingReplies;
 import io.hydrion.execution.session.ReplyBarrier;
@@ -535,8 +536,10 @@ public final class CommandExecutor {
     }
     long round = pause.round();
     CommandInterceptor current = interceptor;
-    if (pause.holdsBack(request.flags()) || (current != null && current.isHeld(request))) {
-      throw new PausedException(round);
+    if (pause.holdsBack(request.flags())) {
+      throw new PausedException(round, ClientWait.Reason.PAUSE);
+    } else if (current != null && current.isHeld(request)) {
+      throw new PausedException(round, ClientWait.Reason.CLUSTER);
     }
     String denial = hasBegun ? null : Authorization.refuse(session, request);
     int waived = ServerFlags.BUSY | (hasBegun ? ServerFlags.LACKS_REPLICAS : 0);

@@ -120,7 +120,7 @@ public final class LongCommands {
     private Batch(Session session, boolean usesUndeclaredKeys, QueuedCommand first) {
       this.session = session;
       this.usesUndeclaredKeys = usesUndeclaredKeys;
-      wait = session.suspend(ClientWait.Reason.OFFLOADED);
+      wait = session.suspend(ClientWait.Reason.OFFLOADED, this::cancel);
       commands.add(first);
     }
 
@@ -145,8 +145,7 @@ public final class LongCommands {
       batches.incrementAndGet();
       session.memory().setOffloadedBytes(commands.stream().mapToLong(QueuedCommand::memory).sum());
       context.clientMemory().update(session);
-      wait.onCancel(this::cancel);
-      park(this::submit);
+      park(ClientWait.Reason.OFFLOADED, this::submit);
     }
 
     private ThreadPoolExecutor pool() {
@@ -158,14 +157,10 @@ public final class LongCommands {
     }
 
     /** Gives up the calling thread, after arranging for the batch to be submitted. */
-    private void park(Runnable arrange) {
-      synchronized (this) {
-        isParked = true;
-        arrange.run();
-      }
-      if (session.isClosing()) {
-        cancel();
-      }
+    private synchronized void park(ClientWait.Reason reason, Runnable arrange) {
+      isParked = true;
+      arrange.run();
+      wait.continueAs(reason, this::cancel);
     }
 
     private synchronized boolean unpark() {
@@ -174,7 +169,7 @@ public final class LongCommands {
       return wasParked;
     }
 
-    /** Ends the batch of a closed client at once, unless a thread is running it. */
+    /** Ends the batch of a client that has left, unless a thread is running it. */
     private void cancel() {
       if (unpark()) {
         pool().remove(task);
@@ -214,7 +209,7 @@ public final class LongCommands {
       sendReplies();
       LockWaiter current = waiter == null ? new LockWaiter() : waiter;
       waiter = current;
-      park(() -> current.whenFree(miss, this::submit));
+      park(ClientWait.Reason.OFFLOADED, () -> current.whenFree(miss, this::submit));
       if (context.flags().isBusy()) {
         context.keyspace().locks().wakeWaiters(); // the server has become BUSY meanwhile
       }
@@ -224,7 +219,7 @@ public final class LongCommands {
     private void awaitUnpause(PausedException paused) {
       sendReplies();
       endLockWait();
-      park(() -> context.pause().postpone(session, paused.round, this::submit));
+      park(paused.reason, () -> context.pause().postpone(session, paused.round, this::submit));
     }
 
     private void endLockWait() {
@@ -261,6 +256,7 @@ public final class LongCommands {
     if (!batch.unpark()) {
       return; // it has been cancelled
     }
+    batch.wait.continueAs(ClientWait.Reason.OFFLOADED, batch::cancel);
     Worker worker = workers.take();
     try {
       runAll(worker, batch);

@@ -14,19 +14,25 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /** How a running command makes its client wait: for keys, or for work on another thread. */
 public final class Suspension {
-  /** The keys, command and timeout of a client that is about to block. */
+  /**
+   * The keys, command and timeout of a client that is about to block.
+   *
+   * @param condition ends the wait like its timeout, once it holds
+   */
   record Wait(
       List<DatabaseKey> keys,
       QueuedCommand command,
       long timeoutMillis,
       Consumer<RespWriter> timeoutReply,
-      @Nullable Signal signal) {}
+      @Nullable Signal signal,
+      @Nullable BooleanSupplier condition) {}
 
   /** What ends a wait in place of a key that becomes ready, and how the command then continues. */
   record Signal(CompletableFuture<?> future, Work work) {}
@@ -41,8 +47,17 @@ public final class Suspension {
     STARTS_OVER
   }
 
-  /** Work to do without locks before a command can be finished. */
-  record Work(Runnable task, CommandHandler then, Runnable last, Continuation continuation) {}
+  /**
+   * Work to do without locks before a command can be finished.
+   *
+   * @param cancel stops a task that only reads; null if the task completes without its client too
+   */
+  record Work(
+      Runnable task,
+      CommandHandler then,
+      Runnable last,
+      Continuation continuation,
+      @Nullable Runnable cancel) {}
 
   private final Request request;
   private Map<DatabaseKey, Long> attempts = new HashMap<>();
@@ -148,7 +163,22 @@ public final class Suspension {
     for (int i = firstKey; i <= lastKey; i++) {
       keys.add(key(i));
     }
-    wait = new Wait(List.copyOf(keys), request.queue(rewritten), timeoutMillis, timeoutReply, null);
+    wait =
+        new Wait(
+            List.copyOf(keys), request.queue(rewritten), timeoutMillis, timeoutReply, null, null);
+  }
+
+  /**
+   * Blocks the client until {@link Blocking#checkConditions} finds that a condition holds, or until
+   * the timeout. The reply is the same in both cases. The handler must not reply.
+   *
+   * @param timeoutMillis 0: no timeout
+   */
+  public void blockUntil(
+      BooleanSupplier condition, long timeoutMillis, Consumer<RespWriter> reply) {
+    request.budget().reserve(BlockedClient.memory(0, request.byteCount()));
+    wait = new Wait(List.of(), request.queue(i -> null), timeoutMillis, reply, null, condition);
+    waits = true;
   }
 
   /**
@@ -172,7 +202,7 @@ public final class Suspension {
       IntFunction<byte @Nullable []> rewritten,
       CommandHandler then,
       Runnable last) {
-    Work rest = new Work(() -> {}, then, last, Continuation.STARTS_OVER);
+    Work rest = new Work(() -> {}, then, last, Continuation.STARTS_OVER, null);
     try {
       request.budget().reserve(BlockedClient.memory(1, request.byteCount()));
       List<DatabaseKey> keys = key == 0 ? List.of() : List.of(key(key));
@@ -182,7 +212,8 @@ public final class Suspension {
               request.queue(rewritten),
               timeoutMillis,
               timeoutReply,
-              new Signal(signal, rest));
+              new Signal(signal, rest),
+              null);
       waits = true;
     } catch (RuntimeException e) {
       last.run();
@@ -232,7 +263,16 @@ public final class Suspension {
    */
   public void await(Runnable task, CommandHandler then, Runnable last) {
     waits = true;
-    work = new Work(task, then, last, Continuation.REPLIES);
+    work = new Work(task, then, last, Continuation.REPLIES, null);
+  }
+
+  /**
+   * Like {@link #await}, for a task that only reads. {@code cancel} makes it end soon, once its
+   * client has left; it must not block.
+   */
+  public void awaitQuery(Runnable task, CommandHandler then, Runnable last, Runnable cancel) {
+    waits = true;
+    work = new Work(task, then, last, writesOrReplies(), cancel);
   }
 
   /**
@@ -242,14 +282,17 @@ public final class Suspension {
    */
   public void awaitToWrite(Runnable task, CommandHandler then, Runnable last) {
     waits = true;
-    work =
-        new Work(task, then, last, request.isWrite() ? Continuation.WRITES : Continuation.REPLIES);
+    work = new Work(task, then, last, writesOrReplies(), null);
+  }
+
+  private Continuation writesOrReplies() {
+    return request.isWrite() ? Continuation.WRITES : Continuation.REPLIES;
   }
 
   /** Makes the client wait for a background task, after which the command starts over. */
   void awaitToStartOver(Runnable task, CommandHandler handler, Runnable last) {
     waits = true;
-    work = new Work(task, handler, last, Continuation.STARTS_OVER);
+    work = new Work(task, handler, last, Continuation.STARTS_OVER, null);
   }
 
   /**

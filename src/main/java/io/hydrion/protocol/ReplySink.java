@@ -21,17 +21,4 @@ public interface ReplySink {
   default boolean takeWith(byte[] bytes, int length, ByteBuffer value, @Nullable Span span) {
     return false;
   }
-
-  /** Returns whether this sink buffers whole replies on the heap instead of streaming them. */
-  default boolean collects() {
-    return false;
-  }
-
-  /**
-   * Reserves memory to {@linkplain #collects buffer} this many more reply bytes.
-   *
-   * @param isNewReply whether the sink has received nothing of the current command's reply yet
-   * @throws ReplyTooLargeException if there is not enough memory
-   */
-  default void reserve(long bytes, boolean isNewReply) {}
 }

@@ -54,7 +54,6 @@ public final class RespWriter {
   private long errors;
   private long errorsTaken;
   private long drained;
-  private long drainedBeforeReply;
   private @Nullable ReplySink sink;
   private @Nullable Consumer<String> errorListener;
 
@@ -222,7 +221,6 @@ public final class RespWriter {
 
   /** Marks the start of a command's reply, and returns {@link #drained}. */
   public long beginReply() {
-    drainedBeforeReply = drained;
     return drained;
   }
 
@@ -302,7 +300,7 @@ public final class RespWriter {
    * memory.
    */
   public boolean collects() {
-    return !muted && (sink == null || sink.collects());
+    return !muted && sink == null;
   }
 
   /**
@@ -314,9 +312,6 @@ public final class RespWriter {
   public void expect(long bytes) {
     boolean deferred = defersOverflow;
     defersOverflow = false;
-    if (sink != null && !muted) {
-      sink.reserve(length + bytes, drained == drainedBeforeReply);
-    }
     if (sink == null || bytes <= DRAIN_AT) {
       reserve(bytes + 32);
     }

@@ -33,7 +33,6 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -58,9 +57,6 @@ public final class Replicas {
   private final SnapshotService snapshots;
   private final ReplicationHistory history;
   private final Map<Session, Replica> bySession = new ConcurrentHashMap<>();
-
-  /** The clients in WAIT and WAITAOF, and whether their conditions are met. */
-  private final Map<Session, BooleanSupplier> waiting = new ConcurrentHashMap<>();
 
   /** The replicas that are expected back and need the backlog, by id or listening address. */
   private final Map<String, Reservation> away = new ConcurrentHashMap<>();
@@ -145,7 +141,6 @@ public final class Replicas {
 
   /** Called when a connection has ended. */
   public void forget(Session session) {
-    waiting.remove(session);
     Replica replica = bySession.remove(session);
     if (replica != null) {
       if (replica.hasUnconfirmedCopy()) {
@@ -506,34 +501,9 @@ public final class Replicas {
     return missing.isEmpty() ? least : -1;
   }
 
-  /**
-   * Registers a client that is about to block. Its wait ends once replicas have acknowledged what
-   * it waits for, or {@link #serveWaiting} is called.
-   */
-  public void await(Session client, BooleanSupplier isReached) {
-    client
-        .output()
-        // Register the wait in a later task on the client's thread, so that the client is already
-        // blocked by then.
-        .execute(
-            () -> {
-              waiting.put(client, isReached);
-              askAll();
-              serveWaiting();
-            });
-  }
-
   /** Unblocks the clients in WAIT or WAITAOF whose conditions are met. */
   public void serveWaiting() {
-    waiting.forEach(
-        (client, wanted) -> {
-          if (!client.waiting().isBlocked()) {
-            waiting.remove(client, wanted);
-          } else if (wanted.getAsBoolean()) {
-            waiting.remove(client, wanted);
-            executor.blocking().timeOut(client);
-          }
-        });
+    executor.blocking().checkConditions();
   }
 
   // ---- shutting down

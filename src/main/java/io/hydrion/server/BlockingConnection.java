@@ -6,6 +6,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
+import io.hydrion.execution.session.Departure;
 import io.hydrion.execution.session.NoOutput;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.SessionAddresses;
@@ -51,8 +52,6 @@ public final class BlockingConnection {
   /** How often a thread that waits for a command checks whether its reply is still wanted. */
   private static final long POLL_MILLIS = 50;
 
-  private static final int REPLY_BYTES_MAX = 1 << 30;
-
   private final Backend backend;
   private final ServerContext context;
   private final Channel channel;
@@ -70,7 +69,7 @@ public final class BlockingConnection {
     this.backend = backend;
     this.channel = channel;
     context = backend.context();
-    socket = new BlockingSocket(channel, this::reportMemory);
+    socket = new BlockingSocket(channel, this::reportMemory, this::leave);
     SessionAddresses from = SessionAddresses.of(channel);
     Output output = new Output();
     Runnable begin =
@@ -90,7 +89,6 @@ public final class BlockingConnection {
       channel.eventLoop().schedule(() -> channel.close(), LINGER_MILLIS, TimeUnit.MILLISECONDS);
     } else {
       session = commands.session();
-      commands.limitReplies(REPLY_BYTES_MAX);
     }
     session.auth().logout(context.users().defaultUser());
     context.clientMemory().logins().begin(session, refusal == null);
@@ -117,6 +115,13 @@ public final class BlockingConnection {
       LOG.error("Closing a client of the {} port after an internal error", port.protocol(), e);
     } finally {
       end();
+    }
+  }
+
+  private void leave(Departure how) {
+    session.leave(how);
+    if (how == Departure.DISCONNECT && commands != null) {
+      commands.close();
     }
   }
 
@@ -293,10 +298,6 @@ public final class BlockingConnection {
       try {
         return reply.get(POLL_MILLIS, TimeUnit.MILLISECONDS);
       } catch (TimeoutException e) {
-        if (socket.hasEndedInput()) {
-          session.closeAfterReply(); // this cancels a query
-          throw BlockingSocket.closed();
-        }
         whileWaiting.run();
       } catch (ExecutionException | InterruptedException e) {
         throw BlockingSocket.closed();

@@ -1,5 +1,6 @@
 package io.hydrion.server;
 
+import io.hydrion.execution.session.Departure;
 import io.hydrion.security.tls.TlsPeer;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Uninterruptibles;
@@ -22,6 +23,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,6 +39,7 @@ final class BlockingSocket extends ChannelInboundHandlerAdapter {
 
   private final Channel channel;
   private final Runnable onInput;
+  private final Consumer<Departure> onDeparture;
 
   /** The chunks that have arrived. An empty one marks the end of the input. */
   private final BlockingQueue<byte[]> input = new LinkedBlockingQueue<>();
@@ -51,8 +54,10 @@ final class BlockingSocket extends ChannelInboundHandlerAdapter {
 
   /**
    * @param onInput runs on the event loop whenever {@link #unreadBytes} has grown
+   * @param onDeparture runs on the event loop when the input or the connection ends
    */
-  BlockingSocket(Channel channel, Runnable onInput) {
+  BlockingSocket(Channel channel, Runnable onInput, Consumer<Departure> onDeparture) {
+    this.onDeparture = onDeparture;
     this.channel = channel;
     this.onInput = onInput;
   }
@@ -80,13 +85,18 @@ final class BlockingSocket extends ChannelInboundHandlerAdapter {
     if (event instanceof TlsPeer peer) {
       handshake.complete(peer);
     } else if (event == ChannelInputShutdownEvent.INSTANCE) {
-      channelInactive(ctx);
+      endInput(Departure.END_OF_INPUT);
     }
   }
 
   @Override
   public void channelInactive(ChannelHandlerContext ctx) {
+    endInput(Departure.DISCONNECT);
+  }
+
+  private void endInput(Departure how) {
     hasEndedInput = true;
+    onDeparture.accept(how);
     input.add(Bytes.EMPTY);
     handshake.completeExceptionally(new ClosedChannelException());
   }
@@ -102,10 +112,6 @@ final class BlockingSocket extends ChannelInboundHandlerAdapter {
 
   int unsentBytes() {
     return unsentBytes;
-  }
-
-  boolean hasEndedInput() {
-    return hasEndedInput;
   }
 
   /** Fills an array from an offset to its end. */

@@ -1,10 +1,13 @@
 package io.hydrion.server;
 
+import static java.util.Objects.requireNonNull;
+
 import io.hydrion.durability.AppendLogService;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.execution.session.ClientOutput;
-import io.hydrion.execution.session.ClientWait;
+import io.hydrion.execution.session.Departure;
+import io.hydrion.execution.session.OutputBufferLimiter;
 import io.hydrion.execution.session.PendingReplies;
 import io.hydrion.execution.session.ReplyBarrier;
 import io.hydrion.execution.session.Session;
@@ -16,10 +19,7 @@ import io.hydrion.persistence.log.LogFailure;
 import io.hydrion.persistence.log.LogWaiter;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.ReplySink;
-import io.hydrion.protocol.ReplyTooLargeException;
-import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -27,7 +27,6 @@ import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
@@ -35,6 +34,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -74,6 +74,9 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
    * Everything but the queue of calls belongs to the executor, which runs one task at a time: the
    * session, the worker, the current call. A blocked or postponed call releases the thread; its
    * output is told when to resume.
+   *
+   * The replies of a remote client are its memory, as on a RESP connection: none is refused, but a
+   * client that holds too much is closed. Those of an embedded client are the application's.
    */
   /** Up to this size, replies are not counted as the client's memory. */
   private static final int UNCOUNTED_MAX = 64 * 1024;
@@ -83,15 +86,14 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   /** The extra buffer space reserved after a large value, for the rest of its reply. */
   private static final int TRAILING_BYTES = 120;
 
-  private static final byte[] NOT_RUN =
-      Bytes.of("-ERR not run, because the earlier replies have reached the size limit\r\n");
-
   private final Backend backend;
   private final AppendLogService durability;
   private final Worker worker;
   private final Executor executor;
   private final Session session;
   private final User user;
+  private final boolean isRemote;
+  private final OutputBufferLimiter outputLimiter;
   private final Deque<Call> calls = new ArrayDeque<>();
   private final List<OwnedBytes> served = new ArrayList<>();
 
@@ -106,15 +108,18 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   private ReplyBarrier servedBarrier = ReplyBarrier.NONE;
 
   private boolean isSuspended;
-  private volatile int repliesMax;
 
-  /** The size of the current call's replies so far. Tracked only if reply size is limited. */
+  /** Whether the owner has called {@link #close()}. */
+  private volatile boolean isClosed;
+
+  /** The size of the current call's replies so far. Tracked only for a remote client. */
   private volatile int repliesBytes;
 
-  private boolean hasLackedMemory;
   private volatile int servedBytes;
   private volatile long heldBytes;
-  private volatile boolean exceedsLimit;
+
+  /** The size of the requests that still wait after {@link #close()}. Their owner has gone. */
+  private volatile long orphanedBytes;
 
   /** Commands passed in one call, and their replies so far. */
   private static final class Call {
@@ -127,19 +132,6 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     int at;
     ReplyBarrier barrier = ReplyBarrier.NONE;
 
-    /** Whether this call may have changed keys before it was last suspended. */
-    boolean hasChanged;
-
-    /**
-     * Whether this call's replies may hold data that its commands removed, such as popped elements.
-     * To avoid losing that data, the replies may reach twice the size limit: size estimates can be
-     * low, and error replies need space too.
-     */
-    boolean removes;
-
-    /** Whether replies beyond the size limit have been kept, so that no more commands may run. */
-    boolean isFull;
-
     /** The number of evicted clients when this call last yielded to their cleanup. */
     long evictionsSeen = -1;
 
@@ -147,12 +139,6 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       this.onWait = onWait;
       this.length = length;
       this.request = request;
-    }
-
-    void moveRepliesTo(byte[] array) {
-      System.arraycopy(replies, 0, array, 0, repliesLength);
-      BufferPool.release(replies);
-      replies = array;
     }
   }
 
@@ -182,13 +168,12 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
             this,
             new SessionAddresses(address, localAddress, isLocal, false),
             backend.context().clock().millis());
+    isRemote = !session.isInProcess();
+    outputLimiter =
+        new OutputBufferLimiter(
+            session, backend.context().sessions(), backend.settings(), backend.clock());
     session.auth().setAuthenticated(true);
     backend.context().sessions().add(session);
-  }
-
-  /** Closes the client when the replies to one call are longer than this; unlimited by default. */
-  public void limitReplies(int bytes) {
-    repliesMax = bytes;
   }
 
   /** Sets how many bytes wait elsewhere to be sent to the client; they count as its memory. */
@@ -196,12 +181,9 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     heldBytes = bytes;
   }
 
-  /**
-   * Returns whether the client was closed for lack of memory, rather than for exceeding the reply
-   * size limit.
-   */
-  public boolean lacksMemory() {
-    return (session.isCutOff() || hasLackedMemory) && !exceedsLimit;
+  /** Whether the owner or the server has closed the client. */
+  public boolean isClosed() {
+    return isClosed || session.isClosing();
   }
 
   public Session session() {
@@ -264,6 +246,9 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
         }
       }
     }
+    if (isClosed && calls.isEmpty()) {
+      end();
+    }
   }
 
   /**
@@ -285,24 +270,14 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
    * ended.
    */
   private boolean run(Call call) {
-    hasLackedMemory = false;
     RespWriter out = worker.out();
     out.clear();
-    long changes = worker.stats().dirty;
-    out.setSink(repliesMax == 0 ? null : new Sink(call, changes));
-    byte[] request = call.request;
-    call.at = backend.dispatcher().process(session, worker, request, call.at, call.length);
-    call.hasChanged |= worker.stats().dirty != changes;
-
+    out.setSink(isRemote ? new Sink(call) : null);
+    call.at = backend.dispatcher().process(session, worker, call.request, call.at, call.length);
     append(call, out.bytes(), out.length(), worker.takeBarrier());
     out.clear();
     out.setSink(null);
-    isSuspended = session.isSuspended() && !session.isClosing();
-    if (session.awaitsReply()) {
-      // Another thread or node runs the command, and perhaps the next ones, without the size limit.
-      boolean onlyReads = worker.request().hasFlag(CommandFlags.READONLY) && call.at == call.length;
-      call.removes |= call.hasChanged || !onlyReads;
-    }
+    isSuspended = session.isSuspended();
     boolean isTimeSliceOver =
         worker.isTimeSliceOver() && call.at < call.length && !session.isClosing();
     return !isSuspended && !isTimeSliceOver;
@@ -310,10 +285,8 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   private final class Sink implements ReplySink {
     private final Call call;
-    private final long changesBefore;
 
-    Sink(Call call, long changesBefore) {
-      this.changesBefore = changesBefore;
+    Sink(Call call) {
       this.call = call;
     }
 
@@ -331,86 +304,6 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       append(call, value, 0, value.remaining(), ReplyBarrier.NONE);
       return true;
     }
-
-    @Override
-    public boolean collects() {
-      return true;
-    }
-
-    @Override
-    public void reserve(long bytes, boolean isNewReply) {
-      long needed = call.repliesLength + bytes + TRAILING_BYTES;
-      call.removes = call.removes || writes();
-      if (session.isCutOff()) {
-        return;
-      } else if (needed > repliesMax) {
-        exceedLimit(isNewReply);
-      } else if (needed > Math.max(call.replies.length, UNCOUNTED_MAX)) {
-        grow(needed);
-      }
-    }
-
-    /**
-     * Returns whether the current call has changed keys or is running a command that may do so. Its
-     * replies must then not be dropped.
-     */
-    private boolean writes() {
-      return hasChanged()
-          || worker.request().hasFlag(CommandFlags.WRITE | CommandFlags.MAY_REPLICATE);
-    }
-
-    private boolean hasChanged() {
-      return call.hasChanged || worker.stats().dirty != changesBefore;
-    }
-
-    /**
-     * Handles a reply that is expected to exceed the size limit. A write fails at once; a read-only
-     * call fails later, and only if its replies really exceed the limit.
-     */
-    private void exceedLimit(boolean isNewReply) {
-      if (writes() && isNewReply && !isScript()) {
-        if (!hasChanged() && !worker.isNested()) {
-          exceedsLimit = true;
-          session.cutOff();
-        }
-        throw new ReplyTooLargeException();
-      }
-    }
-
-    /**
-     * Returns whether the current command is a script, which has already run by the time it writes
-     * its reply.
-     */
-    private boolean isScript() {
-      return worker.request().command().has(CommandFlags.UNDECLARED_KEYS);
-    }
-
-    private void grow(long needed) {
-      // For a write command, require twice the reply's size, so that the reply can also be
-      // converted, for example to JSON. Running out of memory at that point would lose popped data.
-      long wanted = writes() ? 2 * needed : needed;
-      boolean isFree = wanted - repliesBytes <= backend.context().budget().work().available();
-      byte[] array =
-          isFree
-              ? BufferPool.tryTake((int) Math.clamp(2L * call.replies.length, needed, repliesMax))
-              : null;
-      if (array == null) {
-        hasLackedMemory = true;
-        throw new ReplyTooLargeException();
-      }
-      call.moveRepliesTo(array);
-      countReplies(needed);
-      if (writes() && session.isCutOff()) {
-        throw new ReplyTooLargeException();
-      }
-    }
-  }
-
-  private void countReplies(long bytes) {
-    if (bytes > Math.max(repliesBytes, UNCOUNTED_MAX)) {
-      repliesBytes = (int) bytes;
-      backend.context().clientMemory().update(session);
-    }
   }
 
   /** Adds replies to a call. */
@@ -421,49 +314,48 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   private void append(Call call, ByteBuffer bytes, int offset, int length, ReplyBarrier barrier) {
     long needed = (long) call.repliesLength + length;
     call.barrier = call.barrier.followedBy(barrier, call.repliesLength);
-    long most = ARRAY_MAX;
-    if (repliesMax != 0) {
-      most = call.isFull ? most : Math.min(most, call.removes ? 2L * repliesMax : repliesMax);
-      if (needed > most) {
-        exceedsLimit = true;
-        session.cutOff();
-      }
-      if (session.isCutOff()) {
-        return;
-      }
-      countReplies(needed);
-    }
-    long grown =
-        Math.max(
-            needed + (length > UNCOUNTED_MAX && repliesMax != 0 ? TRAILING_BYTES : 0),
-            Math.min(2L * call.replies.length, most));
-    if (needed <= call.replies.length || resize(call, Math.toIntExact(grown))) {
+    if (reserve(call, needed)) {
       Buffers.copy(bytes, offset, call.replies, call.repliesLength, length);
       call.repliesLength += length;
     }
   }
 
-  /**
-   * Moves a call's replies to an array of the given length. If there is not enough memory and the
-   * client has a reply limit, closes the client and returns false.
-   */
-  private boolean resize(Call call, int length) {
-    byte[] array = BufferPool.reuse(length);
-    if (array == null) {
-      array = repliesMax == 0 ? new byte[length] : BufferPool.tryTake(length);
+  /** Makes room for a call's replies to reach a length. Returns false if the client is cut off. */
+  private boolean reserve(Call call, long length) {
+    if (length > ARRAY_MAX || (isRemote && outputLimiter.cutsOff(length))) {
+      cutOff();
+    } else if (isRemote && length > Math.max(repliesBytes, UNCOUNTED_MAX)) {
+      repliesBytes = (int) length;
+      backend.context().clientMemory().update(session);
     }
-    if (array == null) {
-      session.cutOff();
-      return false;
+    if (length > call.replies.length && !session.isCutOff()) {
+      long padded = length > UNCOUNTED_MAX ? length + TRAILING_BYTES : length;
+      int size = (int) Math.max(padded, Math.min(2L * call.replies.length, ARRAY_MAX));
+      byte[] array = BufferPool.reuse(size);
+      if (array == null) {
+        array = isRemote ? BufferPool.tryTake(size) : new byte[size];
+      }
+      if (array == null) {
+        backend.context().clientMemory().evict(session, "there is no memory for its replies");
+      } else {
+        System.arraycopy(call.replies, 0, array, 0, call.repliesLength);
+        BufferPool.release(call.replies);
+        call.replies = array;
+      }
     }
-    call.moveRepliesTo(array);
-    return true;
+    return !session.isCutOff();
+  }
+
+  private void cutOff() {
+    session.cutOff();
+    close(false);
   }
 
   /** Completes a call once the append log and any required replicas have its changes. */
   private void completeWhenSafe(Call call) {
     if (repliesBytes > 0) {
       repliesBytes = 0;
+      outputLimiter.cutsOff(0); // restarts the time of the soft limit
       // Stop charging the finished replies to the client's memory; otherwise it would look like a
       // client that is slow to read its output.
       backend.context().clientMemory().update(session);
@@ -509,9 +401,8 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
    * Returns whether the replies are incomplete. A command may fail after writing part of its reply,
    * and the buffer has stale bytes after that part.
    */
-  private boolean isTruncated(OwnedBytes replies) {
-    return replies.length() == 0
-        || (repliesMax != 0 && !Replies.areWhole(replies.array(), 0, replies.length(), true));
+  private static boolean isTruncated(OwnedBytes replies) {
+    return replies.length() == 0 || !Replies.areWhole(replies.array(), 0, replies.length(), true);
   }
 
   private static OwnedBytes refuse(PendingReplies pending, OwnedBytes replies) {
@@ -574,7 +465,8 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
           if (isSuspended && call != null) {
             takeServed(call);
             isSuspended = false;
-            if (session.resume(backend.context().clock().millis()) && call.at < call.length) {
+            boolean wasDropped = requireNonNull(session.currentWait()).wasDropped();
+            if (session.resume(backend.clock().millis()) && !wasDropped && call.at < call.length) {
               run();
               return;
             }
@@ -586,61 +478,15 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   }
 
   private synchronized void takeServed(Call call) {
-    if (!served.isEmpty()) {
-      long needed = (long) call.repliesLength + servedBytes;
-      call.isFull = call.removes && repliesMax != 0 && needed > repliesMax;
-      if (served.size() > 1
-          && needed > call.replies.length
-          && needed <= (repliesMax == 0 ? ARRAY_MAX : repliesMax)) {
-        // Grow to the final size at once instead of by repeated doubling.
-        resize(call, (int) needed);
-      }
-      servedBytes = 0;
-      // Another thread ran the command, so whether it changed keys is unknown here. Assume that it
-      // did.
-      call.hasChanged = true;
-      for (OwnedBytes part : served) {
-        append(call, part.array(), part.length(), servedBarrier);
-        servedBarrier = ReplyBarrier.NONE; // the barrier of the first part covers all of them
-        part.release();
-      }
-
-      served.clear();
-      if (call.isFull) {
-        refuseRest(call);
-      }
+    long length = (long) call.repliesLength + servedBytes;
+    servedBytes = 0;
+    reserve(call, length); // grows once, instead of by repeated doubling
+    for (OwnedBytes part : served) {
+      append(call, part.array(), part.length(), servedBarrier);
+      servedBarrier = ReplyBarrier.NONE; // the barrier of the first part covers all of them
+      part.release();
     }
-  }
-
-  /** Answers each remaining command of a call with an error. */
-  private void refuseRest(Call call) {
-    byte[] rest = Arrays.copyOfRange(call.request, call.at, call.length);
-    call.at = call.length;
-    RespReader commands = new RespReader(rest, rest.length).withViews();
-    while (commands.hasNext()) {
-      commands.next();
-      append(call, NOT_RUN, NOT_RUN.length, ReplyBarrier.NONE);
-    }
-  }
-
-  /**
-   * Cancels the command that is blocked or paused; it gets no reply. Call this on the executor.
-   *
-   * @return false when there is no such command, or its wait has just ended
-   */
-  public boolean cancelWait() {
-    ClientWait wait = session.currentWait();
-    Call call = calls.peek();
-    if (wait == null || call == null) {
-      return false;
-    } else if (wait.repeatsCommand() && wait.reason() == ClientWait.Reason.PAUSE) {
-      call.at = call.length;
-      backend.context().pause().forget(session);
-    } else if (!backend.clients().cancelWait(session)) {
-      return false;
-    }
-    wait.resume();
-    return true;
+    served.clear();
   }
 
   @Override
@@ -651,7 +497,10 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   @Override
   public long pendingBytes() {
-    return heldBytes + repliesBytes + (repliesMax == 0 ? 0 : servedBytes) + user.pendingBytes();
+    return heldBytes
+        + repliesBytes
+        + (isRemote ? servedBytes + orphanedBytes : 0)
+        + user.pendingBytes();
   }
 
   @Override
@@ -665,9 +514,15 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   }
 
   @Override
+  public void schedule(Runnable task, long delayNanos) {
+    CompletableFuture.delayedExecutor(delayNanos, TimeUnit.NANOSECONDS, executor).execute(task);
+  }
+
+  @Override
   public void close(boolean gently) {
     session.closeAfterReply();
     try {
+      executor.execute(() -> backend.clients().disconnected(session));
       resume();
       user.closed();
     } catch (RejectedExecutionException loopHasEnded) {
@@ -675,18 +530,29 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     }
   }
 
-  /** Closes the client; calls that have not run fail. */
+  /**
+   * Reports that the client has disconnected. Its session ends once its calls have completed or
+   * have been cancelled; later calls fail.
+   */
   @Override
   public void close() {
-    session.closeAfterReply();
+    isClosed = true;
     executor.execute(
         () -> {
-          backend.clients().disconnected(session);
-          dropServed();
-          dropUnconfirmed();
-          isSuspended = false;
+          session.leave(Departure.DISCONNECT);
+          isSuspended &= !session.isClosing();
+          orphanedBytes = calls.stream().mapToLong(call -> call.request.length).sum();
           run();
+          if (orphanedBytes > UNCOUNTED_MAX) {
+            backend.context().clientMemory().update(session);
+          }
         });
+  }
+
+  private void end() {
+    backend.clients().disconnected(session);
+    dropServed();
+    dropUnconfirmed();
   }
 
   /**
@@ -694,7 +560,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
    * is no longer counted. The calls of an embedded client still get their replies.
    */
   private void dropUnconfirmed() {
-    if (repliesMax != 0) {
+    if (isRemote) {
       unconfirmed.keySet().forEach(LocalConnection::fail);
       unconfirmed.clear();
     }

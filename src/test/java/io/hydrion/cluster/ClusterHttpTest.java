@@ -37,13 +37,13 @@ class ClusterHttpTest extends TwoNodes {
     String pops = "[" + "[\"LPOP\",\"a\"],".repeat(9) + "[\"LPOP\",\"a\"]]";
     String script = "[\"EVAL\",\"return redis.call('lpop', KEYS[1], 10)\",1,\"a\"]";
 
-    assertThat(post("/lrange/a/0/9", "")).contains("exceed http-max-body-size");
+    assertThat(popped("/lrange/a/0/9", "")).isEqualTo(10);
     assertThat(popped("/lpop/a/10", "")).isEqualTo(10);
     assertThat(popped("/multi-exec", pops)).isEqualTo(10);
     assertThat(popped("/", script)).isEqualTo(10);
-    assertThat(popped("/pipeline", pops)).isEqualTo(4);
+    assertThat(popped("/pipeline", pops)).isEqualTo(10);
     assertThat(popped("/pipeline", "[[\"LPOP\",\"a\"],[\"LRANGE\",\"a\",0,9]]")).isEqualTo(11);
 
-    assertThat(second.client().call("LLEN", "a")).isEqualTo(65L);
+    assertThat(second.client().call("LLEN", "a")).isEqualTo(59L);
   }
 }

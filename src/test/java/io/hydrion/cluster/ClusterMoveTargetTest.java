@@ -235,7 +235,7 @@ class ClusterMoveTargetTest extends TwoNodes {
         FutureTask<String> write = new FutureTask<>(() -> call(client, "SET b new"));
         Thread.ofVirtual().start(write);
         var sessions = TestServers.backend(first).context().sessions();
-        await().until(() -> sessions.all().stream().anyMatch(Session::isDeferred));
+        await().until(() -> sessions.all().stream().anyMatch(Session::isSuspended));
         link.getOutputStream().write("+OK\r\n+OK\r\n".getBytes(UTF_8));
         assertThat(reply.get()).isEqualTo("OK");
         assertThat(write.get()).startsWith("ASK ");

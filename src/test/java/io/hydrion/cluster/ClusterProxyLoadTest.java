@@ -24,6 +24,8 @@ import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
 /**
@@ -156,6 +158,40 @@ class ClusterProxyLoadTest extends TwoNodes {
     authority.propose(new TopologyChange.Join(id, info)).join();
     authority.propose(new TopologyChange.Assign(slots, id, true)).join();
     return port;
+  }
+
+  /** The longer pipeline also has commands that this node has not forwarded yet. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 5000})
+  void commandsThatTheOtherNodeHasPaused_doNotRun_whenTheirClientLeaves(int count)
+      throws IOException {
+    call(second, "CLIENT PAUSE 600000 WRITE");
+    try (TestSocket writer = socket()) {
+      writer.send(times(count, "INCR", "a"));
+      awaitPausedWrites(1);
+    }
+    awaitPausedWrites(0);
+    await().until(() -> !call(first, "CLIENT LIST").contains("cmd=incr"));
+
+    call(second, "CLIENT UNPAUSE");
+
+    assertThat(call(first, "EXISTS a")).isEqualTo("0");
+  }
+
+  @Test
+  void slowCommandOnTheOtherNode_andThoseBehindIt_replyAfterAHalfClose() throws IOException {
+    String slow =
+        "local function now() local t = redis.call('time') return t[1] * 1e6 + t[2] end local began"
+            + " = now() while now() - began < 2e5 do end return redis.call('incr', KEYS[1])";
+    try (TestSocket client = socket()) {
+      client.send(
+          new String[] {"EVAL", slow, "1", "a"},
+          new String[] {"WATCH", "a"},
+          new String[] {"INCR", "a"});
+      client.endOutput();
+
+      assertThat(client.read(3)).containsExactly(1L, "OK", 2L);
+    }
   }
 
   @Test

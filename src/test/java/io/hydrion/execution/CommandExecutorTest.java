@@ -266,7 +266,7 @@ class CommandExecutorTest {
     CompletableFuture<Object> waiting =
         CompletableFuture.supplyAsync(
             () -> waiter.call("MSET", "b", "1", "a", "1"), Thread::startVirtualThread);
-    await().until(() -> waiter.session.isDeferred());
+    await().until(() -> waiter.session.isSuspended());
     assertThat(client.call("GET", "b")).isNull();
     letGo.countDown();
     assertThat(holding.get()).isEqualTo("OK");

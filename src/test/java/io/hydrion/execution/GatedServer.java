@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
+import io.hydrion.engine.EngineParts;
 import io.hydrion.engine.Modules;
 import io.hydrion.module.ModuleContext;
 import io.hydrion.module.ServerModule;
@@ -65,12 +66,19 @@ final class GatedServer implements AutoCloseable {
 
   /** Starts a server with further directives, given as alternating names and values. */
   GatedServer(Path directory, String... settings) throws IOException {
+    this(directory, List.of(), settings);
+  }
+
+  /** Starts a server with further modules and directives. */
+  GatedServer(Path directory, List<ServerModule> modules, String... settings) throws IOException {
     openGates();
     disk.beforeSync(() -> diskGate.pass());
     hydrion =
         TestServers.start(
             KeptServers.config(directory, SETTINGS, settings),
-            Stream.concat(Modules.ALL.stream(), Stream.of(new GateModule())).toList(),
+            Stream.of(Modules.ALL, modules, List.<ServerModule>of(new GateModule()))
+                .flatMap(List::stream)
+                .toList(),
             clock,
             disk);
     control = new TestSocket(hydrion.port());
@@ -235,6 +243,12 @@ final class GatedServer implements AutoCloseable {
       keys.putIfAbsent(context().keyspace().shardOfSlot(slot).index(), Bytes.string(key));
     }
     return List.copyOf(keys.values());
+  }
+
+  /** Whether no other thread than the event loop has a command to run. */
+  boolean isIdle() {
+    CommandExecutor executor = EngineParts.executor(TestServers.engine(hydrion));
+    return !executor.hasLongCommands() && executor.background().size() == 0;
   }
 
   ServerContext context() {

@@ -121,7 +121,7 @@ class StripesTest {
             .until(
                 () ->
                     TestServers.engine(server).context().sessions().all().stream()
-                        .anyMatch(session -> session.isDeferred()));
+                        .anyMatch(session -> session.isSuspended()));
         assertThat(keyspace().stripeCount()).isEqualTo(32);
       } finally {
         held.unlock();

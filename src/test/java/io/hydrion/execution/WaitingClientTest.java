@@ -1,8 +1,10 @@
 package io.hydrion.execution;
 
+import static io.hydrion.execution.GatedServer.eventually;
 import static io.hydrion.execution.GatedServer.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.execution.state.Pause;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestSocket;
 import io.hydrion.testing.WireClient;
@@ -113,6 +115,67 @@ class WaitingClientTest {
     for (TestSocket client : clients) {
       GatedServer.awaitLoop(client);
     }
+  }
+
+  // ---- the end of a wait
+
+  @ParameterizedTest
+  @ValueSource(strings = {"WAIT 1 300", "WAITAOF 0 1 300"})
+  void replicaThatCatchesUpAfterTheTimeout_doesNotEndTheNextWait(String wait) throws Exception {
+    start();
+    try (WireClient replica = new WireClient(server.hydrion.port())) {
+      replica.send("PSYNC ? -1\r\n");
+      eventually(() -> assertThat(server.run("INFO replication")).contains("state=online"));
+      TestSocket client = server.connect();
+      client.call("SET", "k", "v");
+      client.send(words(wait, "BLPOP jobs 0"));
+      server.awaitLoop();
+      server.clock.advanceMillis(300);
+      assertThat(client.read()).isIn(0L, List.of(0L, 0L));
+      server.awaitLoop();
+
+      replica.send("REPLCONF ACK 1000000 FACK 1000000\r\n");
+      assertThat(server.run("WAIT 1 0")).isEqualTo("1");
+
+      server.run("RPUSH jobs a");
+      assertThat(client.read()).isEqualTo(List.of("jobs", "a"));
+    }
+  }
+
+  /** The end of the input lies behind more commands than the sockets' buffers hold. */
+  @ParameterizedTest
+  @ValueSource(strings = {"auto", "nio"})
+  void pausedPipeline_ofAClientThatLeaves_doesNotRun(String transport) throws Exception {
+    start("transport", transport);
+    server.run("CLIENT PAUSE 1000000 WRITE");
+    try (WireClient client = new WireClient(server.hydrion.port())) {
+      client.send("*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n".repeat(40_000)).endOutput();
+      assertThat(client.ending(5000)).isEqualTo(new WireClient.Ending("", true));
+    }
+
+    server.run("CLIENT UNPAUSE");
+
+    assertThat(server.run("EXISTS n")).isEqualTo("0");
+  }
+
+  /** The script has left its connection for another thread by the time that the pause begins. */
+  @Test
+  void longScriptThatIsPausedLater_doesNotRun_whenItsClientLeaves() throws Exception {
+    start();
+    Gate shard = server.holdShard("k");
+    try (WireClient client = new WireClient(server.hydrion.port())) {
+      client.ask("PING");
+      client.send("EVAL \"" + GatedServer.LOOP + "redis.call('incr', KEYS[1])\" 1 k\r\n");
+      client.endOutput();
+      server.awaitLoop();
+      server.context().pause().begin(Pause.Mode.WRITES, Long.MAX_VALUE);
+      shard.open();
+      assertThat(client.ending(5000)).isEqualTo(new WireClient.Ending("", true));
+    }
+
+    server.run("CLIENT UNPAUSE");
+
+    assertThat(server.run("EXISTS k")).isEqualTo("0");
   }
 
   // ---- the timeout for idle clients

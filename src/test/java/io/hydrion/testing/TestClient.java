@@ -6,7 +6,6 @@ import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Commands;
 import io.hydrion.engine.Engine;
-import io.hydrion.engine.EngineParts;
 import io.hydrion.engine.Modules;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.session.ClientOutput;
@@ -209,11 +208,10 @@ public final class TestClient implements ClientOutput {
    * it has just been unblocked.
    */
   public List<@Nullable Object> disconnect() {
-    boolean servedMeanwhile =
-        session.waiting().isBlocked() && !EngineParts.executor(engine).blocking().forget(session);
+    boolean isBlocked = session.waiting().isBlocked();
     engine.backend().clients().disconnected(session);
     List<@Nullable Object> replies = new ArrayList<>();
-    for (byte[] bytes; (bytes = next(servedMeanwhile ? 10_000 : 0)) != null && bytes != RESUME; ) {
+    for (byte[] bytes; (bytes = next(isBlocked ? 10_000 : 0)) != null && bytes != RESUME; ) {
       replies.addAll(replies(bytes));
     }
     return replies;

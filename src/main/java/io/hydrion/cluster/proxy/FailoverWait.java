@@ -4,7 +4,6 @@ import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.config.Settings;
-import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.Errors;
 import io.hydrion.util.time.Clock;
 import java.util.function.LongSupplier;
@@ -69,8 +68,8 @@ public final class FailoverWait {
   }
 
   /** Starts timing a client's wait for a failover. */
-  public Wait begin(Session session) {
-    return new Wait(session, clock.monotonicMillis());
+  public Wait begin() {
+    return new Wait(clock.monotonicMillis());
   }
 
   private synchronized long recordOutage(long nowMillis, long timeoutMillis) {
@@ -86,20 +85,10 @@ public final class FailoverWait {
 
   /** Tracks how long one client has been waiting for a failover. */
   public final class Wait {
-    private final Session session;
     private final long beganMillis;
 
-    private Wait(Session session, long beganMillis) {
-      this.session = session;
+    private Wait(long beganMillis) {
       this.beganMillis = beganMillis;
-    }
-
-    /**
-     * Whether the client has disconnected. Its held writes must then be dropped rather than run
-     * unexpectedly later.
-     */
-    boolean isAbandoned() {
-      return session.hasLeft();
     }
 
     /** Records a failed attempt to run the held command, and returns whether to retry. */
@@ -107,7 +96,7 @@ public final class FailoverWait {
       long now = clock.monotonicMillis();
       long timeout = settings.get(CLUSTER_NODE_TIMEOUT);
       long began = Math.min(beganMillis, recordOutage(now, timeout));
-      return (now - began) / TIMEOUTS_MAX < timeout && !isAbandoned();
+      return (now - began) / TIMEOUTS_MAX < timeout;
     }
   }
 }

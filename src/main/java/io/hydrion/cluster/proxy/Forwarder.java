@@ -25,6 +25,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -50,6 +51,12 @@ public final class Forwarder implements ClusterState.Forwarding {
    */
   private static final int ATTEMPTS_MAX = 100;
   private static final long RETRY_MILLIS = 20;
+
+  /**
+   * The delay before other nodes are told that a client has left. Telling them costs a connection,
+   * and most commands have their replies by then.
+   */
+  private static final long TELL_MILLIS = 50;
 
   /**
    * The number of broken connections after which a forwarded read is no longer retried. The read
@@ -189,6 +196,7 @@ public final class Forwarder implements ClusterState.Forwarding {
 
   private volatile boolean hasWritten;
   private volatile boolean isClosed;
+  private final AtomicBoolean isTelling = new AtomicBoolean();
 
   /**
    * The client's wait for a failover; null unless its oldest command has hit an outage. Changed
@@ -291,7 +299,7 @@ public final class Forwarder implements ClusterState.Forwarding {
    * answered.
    */
   public void postpone() {
-    ClientWait begun = session.suspend(ClientWait.Reason.CLUSTER);
+    ClientWait begun = session.suspend(ClientWait.Reason.CLUSTER, ClientWait.NOTHING_TO_CANCEL);
     synchronized (this) {
       if (!isIdle()) {
         postponed = begun;
@@ -305,7 +313,7 @@ public final class Forwarder implements ClusterState.Forwarding {
 
   /** Records that the client's oldest command cannot run now, and returns whether it may wait. */
   synchronized boolean mayWait() {
-    FailoverWait.Wait current = wait == null ? failover.begin(session) : wait;
+    FailoverWait.Wait current = wait == null ? failover.begin() : wait;
     boolean mayWait = current.mayRetry();
     wait = mayWait ? current : null;
     return mayWait;
@@ -320,12 +328,6 @@ public final class Forwarder implements ClusterState.Forwarding {
         }
       }
     }
-  }
-
-  /** Whether the client disconnected while its command was waiting for a failover. */
-  public boolean hasAbandonedWait() {
-    FailoverWait.Wait current = wait;
-    return current != null && current.isAbandoned();
   }
 
   // ---- sending
@@ -389,6 +391,7 @@ public final class Forwarder implements ClusterState.Forwarding {
       if (isClosed) {
         close();
       }
+      tellDeparture();
       return;
     }
     ForwardingTransport.Link link = transport.dedicated(call.caller, to);
@@ -397,8 +400,8 @@ public final class Forwarder implements ClusterState.Forwarding {
       blocked = call;
       checkPermissions();
     }
-    if (isClosed) {
-      close(); // a blocking pop must not consume an element for a disconnected client
+    if (isClosed || (call.kind == Kind.BLOCKING && session.hasLeft())) {
+      abandon(); // a blocking pop must not consume an element for a client that has left
     }
     link.send(
         call.caller,
@@ -448,6 +451,9 @@ public final class Forwarder implements ClusterState.Forwarding {
   /** Handles the reply to a forwarded call. A null reply means that the connection broke. */
   private void take(Pending pending, @Nullable OwnedBytes received) {
     pending.brokenLinks += received == null ? 1 : 0;
+    if (received == null && session.departure() != null) {
+      session.dropCommands(); // the other node has cancelled the command
+    }
     OwnedBytes reply =
         received != null ? received : pending.call.isRepeatable ? NOT_SENT : NO_REPLY;
     String error = errorOf(reply);
@@ -516,7 +522,9 @@ public final class Forwarder implements ClusterState.Forwarding {
     ClientWait resumed;
     synchronized (this) {
       retries.sort(Comparator.comparingLong(each -> each.order));
-      boolean hasEnded = retries.stream().anyMatch(each -> each.refusal != null) && !mayWait();
+      boolean hasEnded =
+          retries.stream().anyMatch(each -> each.refusal != null)
+              && (session.hasLeft() || !mayWait());
       List<Pending> later = new ArrayList<>();
       for (Pending each : retries) {
         if (each.refusal != null
@@ -552,6 +560,7 @@ public final class Forwarder implements ClusterState.Forwarding {
       // Pass our topology epoch, because the other node may not know the client's named store yet.
       long known = caller.database() == 0 ? 0 : newest().epoch();
       transport.pooled(caller, node, false).send(caller, known, command, 1, answer);
+      tellDeparture();
       return;
     }
     ForwardingTransport.Link link = transport.dedicated(caller, node);
@@ -672,6 +681,20 @@ public final class Forwarder implements ClusterState.Forwarding {
 
   private ForwardedClient asNode() {
     return ForwardedClient.node(session.output(), false);
+  }
+
+  @Override
+  public void tellDeparture() {
+    if (session.departure() != null && !session.isClosing() && !isTelling.getAndSet(true)) {
+      timers.after(
+          TELL_MILLIS,
+          () -> {
+            isTelling.set(false);
+            if (session.departure() != null && !isClosed) {
+              transport.tellDeparture(session.output());
+            }
+          });
+    }
   }
 
   @Override

@@ -92,6 +92,12 @@ public interface ForwardingTransport {
   void forget(ClientOutput output);
 
   /**
+   * Closes the sending side of the pooled connections on which only clients wait that have left.
+   * The other node treats that as their departure, and still replies to what it completes.
+   */
+  void tellDeparture(ClientOutput output);
+
+  /**
    * Checks that a node is still reachable, if a connection to it has waited in silence since the
    * last call. After two failures in a row, it is {@linkplain #disconnect disconnected}.
    */

@@ -1,5 +1,7 @@
 package io.hydrion.cluster.proxy;
 
+import static io.hydrion.execution.session.ClientWait.NOTHING_TO_CANCEL;
+
 import io.hydrion.cluster.proxy.Forwarder.Call;
 import io.hydrion.cluster.proxy.Forwarder.Kind;
 import io.hydrion.cluster.topology.MetadataQuorum;
@@ -187,7 +189,7 @@ public final class Proxy {
 
   /** Retries the client's current command after the given delay. */
   public void postponeBy(long millis, Session session) {
-    timers.after(millis, session.suspend(ClientWait.Reason.CLUSTER)::resume);
+    timers.after(millis, session.suspend(ClientWait.Reason.CLUSTER, NOTHING_TO_CANCEL)::resume);
   }
 
   /**
@@ -195,7 +197,7 @@ public final class Proxy {
    * routing.
    */
   public FailoverWait.@Nullable Wait beginWait(Session session) {
-    return serves(session) ? failover.begin(session) : null;
+    return serves(session) ? failover.begin() : null;
   }
 
   /**
@@ -212,7 +214,8 @@ public final class Proxy {
     if (!forwarder.isIdle()) {
       forwarder.postpone();
     } else if (forwarder.mayWait()) {
-      postponeBy(FailoverWait.POLL_MILLIS, session);
+      ClientWait wait = session.suspend(ClientWait.Reason.FAILOVER, NOTHING_TO_CANCEL);
+      timers.after(FailoverWait.POLL_MILLIS, wait::resume);
     } else {
       return false;
     }
@@ -516,6 +519,8 @@ public final class Proxy {
   public void forwardBlocked(BlockedClient waiter, int slot) {
     Session session = waiter.session;
     QueuedCommand command = waiter.command;
+    Forwarder forwarder = forwarder(session);
+    waiter.wait.continueAs(ClientWait.Reason.BLOCKED, forwarder::abandon);
     Consumer<OwnedBytes> then = waiter.wait::finish;
     Call call;
     try {
@@ -526,23 +531,23 @@ public final class Proxy {
       then.accept(OwnedBytes.wrap(Forwarder.NO_MEMORY));
       return;
     }
-    forwarder(session).send(call, currentView.get().topology(), false);
+    forwarder.send(call, currentView.get().topology(), false);
   }
 
   /**
    * Returns the callback that delivers a forwarded command's reply to the client. If necessary, the
    * client is suspended until then.
    */
-  private static Consumer<OwnedBytes> delivery(Request request, boolean suspends) {
+  private Consumer<OwnedBytes> delivery(Request request, boolean suspends) {
     Session session = request.session();
     boolean isMuted = request.worker().out().isMuted();
     ClientOutput.Slot place = suspends || isMuted ? null : session.output().reserve();
     if (place != null) {
       return place::fill;
     }
-    boolean blocks = request.hasFlag(CommandFlags.BLOCKING);
-    return session.suspend(blocks ? ClientWait.Reason.BLOCKED : ClientWait.Reason.OFFLOADED)
-        ::finish;
+    return request.hasFlag(CommandFlags.BLOCKING)
+        ? session.suspend(ClientWait.Reason.BLOCKED, forwarder(session)::abandon)::finish
+        : session.suspend(ClientWait.Reason.FORWARDED, NOTHING_TO_CANCEL)::finish;
   }
 
   /** Sends a command of a client to all other nodes without waiting. */
@@ -628,7 +633,8 @@ public final class Proxy {
         || !(request.command().runsScript() || session.isInTransaction())) {
       return false;
     }
-    withTimeout(delivered).thenRun(session.suspend(ClientWait.Reason.CLUSTER)::resume);
+    withTimeout(delivered)
+        .thenRun(session.suspend(ClientWait.Reason.CLUSTER, NOTHING_TO_CANCEL)::resume);
     return true;
   }
 }

@@ -3,6 +3,7 @@ package io.hydrion.command.connection;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.IMPORT_MODE;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.execution.session.ClientWait.NOTHING_TO_CANCEL;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.Help;
@@ -470,6 +471,6 @@ public final class ClientCommands {
   private static void replyLater(Session session, CompletableFuture<byte[]> reply) {
     reply
         .thenApply(OwnedBytes::wrap)
-        .thenAccept(session.suspend(ClientWait.Reason.OFFLOADED)::finish);
+        .thenAccept(session.suspend(ClientWait.Reason.OFFLOADED, NOTHING_TO_CANCEL)::finish);
   }
 }

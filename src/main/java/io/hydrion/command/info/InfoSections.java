@@ -36,9 +36,8 @@ import io.hydrion.execution.metrics.MetricSink;
 import io.hydrion.execution.metrics.StatsCollector;
 import io.hydrion.execution.metrics.StatsSnapshot;
 import io.hydrion.execution.pubsub.PubSub;
-import io.hydrion.execution.session.BlockedClient;
-import io.hydrion.execution.session.DatabaseKey;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.Sessions;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.persistence.log.AppendLog;
@@ -67,13 +66,9 @@ import java.lang.management.MemoryUsage;
 import java.nio.file.Path;
 import java.security.cert.X509Certificate;
 import java.util.Collection;
-import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
-import java.util.Set;
 import java.util.StringJoiner;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.IntPredicate;
@@ -310,56 +305,42 @@ public final class InfoSections {
     }
   }
 
+  /** Counts the clients whose SHUTDOWN waits for replicas. Only then are all clients visited. */
+  private long clientsInShutdown() {
+    return sources.replication().replicas().shutdownMillisLeft() < 0
+        ? 0
+        : context.sessions().all().stream().filter(InfoSections::awaitsShutdown).count();
+  }
+
   private static boolean awaitsShutdown(Session session) {
     CommandSpec last = session.activity().lastCommand();
-    return session.waiting().backgroundThread() != null
+    return session.waiting().isServedInBackground()
         && last != null
         && last.name().equals("shutdown");
   }
 
   private void clients() {
-    long input = 0;
-    long output = 0;
-    int blocked = sources.pause().postponedCount();
-    int clients = 0;
-    int watching = 0;
-    for (Session session : context.sessions().all()) {
-      input = Math.max(input, session.buffers().queryCapacity);
-      output = Math.max(output, session.buffers().outputBytesMax);
-      clients += session.peer() == Session.Peer.REPLICA ? 0 : 1;
-      blocked += session.waiting().isBlocked() || awaitsShutdown(session) ? 1 : 0;
-      watching += session.watched().watchedKeys() > 0 ? 1 : 0;
-    }
-    out.put(Metric.CONNECTED_CLIENTS, clients);
+    Sessions sessions = context.sessions();
+    long replicas =
+        sources.replication().replicas().connected().stream()
+            .filter(replica -> sessions.find(replica.session().id()) != null)
+            .count();
+    long blocked =
+        clientsInShutdown() + sources.pause().postponedCount() + context.waiters().size();
+    out.put(Metric.CONNECTED_CLIENTS, sessions.size() - replicas);
     out.field("cluster_connections", 0);
     out.put(Metric.MAXCLIENTS, settings.get(MAXCLIENTS));
-    out.put(Metric.CLIENT_RECENT_MAX_INPUT_BUFFER, input);
-    out.put(Metric.CLIENT_RECENT_MAX_OUTPUT_BUFFER, output);
+    out.put(Metric.CLIENT_RECENT_MAX_INPUT_BUFFER, sessions.inputBytesMax());
+    out.put(Metric.CLIENT_RECENT_MAX_OUTPUT_BUFFER, sessions.outputBytesMax());
     out.put(Metric.BLOCKED_CLIENTS, blocked);
     out.put(Metric.TRACKING_CLIENTS, context.tracking().clients());
     out.put(Metric.PUBSUB_CLIENTS, context.pubSub().clients());
-    out.put(Metric.WATCHING_CLIENTS, watching);
+    out.put(Metric.WATCHING_CLIENTS, context.watches().clients());
     out.put(Metric.CLIENTS_IN_TIMEOUT_TABLE, context.waiters().timed().size());
     out.put(Metric.CLIENTS_WAITING_FOR_MEMORY, context.budget().work().waiting());
     out.put(Metric.TOTAL_WATCHED_KEYS, context.watches().distinctKeys());
-    out.put(Metric.TOTAL_BLOCKING_KEYS, awaitedKeys(false));
-    out.put(Metric.TOTAL_BLOCKING_KEYS_ON_NOKEY, awaitedKeys(true));
-  }
-
-  /**
-   * How many distinct keys clients are blocked on.
-   *
-   * @param goneToo whether to count only keys whose deletion also ends the wait (XREADGROUP)
-   */
-  private int awaitedKeys(boolean goneToo) {
-    Set<DatabaseKey> keys = new HashSet<>();
-    for (Session session : context.sessions().all()) {
-      BlockedClient waiter = session.waiting().waiter();
-      if (waiter != null && (!goneToo || waiter.command.command().name().equals("xreadgroup"))) {
-        keys.addAll(waiter.keys);
-      }
-    }
-    return keys.size();
+    out.put(Metric.TOTAL_BLOCKING_KEYS, context.waiters().keys());
+    out.put(Metric.TOTAL_BLOCKING_KEYS_ON_NOKEY, context.waiters().keysOfGroups());
   }
 
   private void memory() {
@@ -614,14 +595,10 @@ public final class InfoSections {
   }
 
   private void threads() {
-    Map<Integer, Integer> clients = new HashMap<>();
-    for (Session session : context.sessions().all()) {
-      clients.merge(session.output().ioThread(), 1, Integer::sum);
-    }
     for (StatsCollector.IoThread t : context.telemetry().counters().ioThreads()) {
       String reads = ",reads=" + t.reads() + ",writes=" + t.writes();
       out.field(
-          "io_thread_" + t.number(), "clients=" + clients.getOrDefault(t.number(), 0) + reads);
+          "io_thread_" + t.number(), "clients=" + context.sessions().onThread(t.number()) + reads);
     }
   }
 

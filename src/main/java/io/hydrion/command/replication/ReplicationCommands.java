@@ -4,6 +4,7 @@ import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.CLUSTER_WITNESS;
 import static io.hydrion.config.Directives.SENTINEL_PRIMARY_NAME;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.execution.session.ClientWait.NOTHING_TO_CANCEL;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.cluster.Cluster;
@@ -318,7 +319,8 @@ public final class ReplicationCommands {
     SessionAddresses client =
         new SessionAddresses(address(request, 2), address(request, 3), isLoopback, false);
     List<String> names = IntStream.range(5, request.argc()).mapToObj(request::text).toList();
-    node.suspend(ClientWait.Reason.BLOCKED); // never resumed, since the handover ends this session
+    // The wait is never resumed, since the handover ends this session.
+    node.suspend(ClientWait.Reason.BLOCKED, NOTHING_TO_CANCEL);
     node.output().handOverTo(client, names);
   }
 

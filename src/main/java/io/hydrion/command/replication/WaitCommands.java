@@ -79,15 +79,18 @@ public final class WaitCommands {
       return;
     }
     long wanted = request.longAt(1);
-    replicas.await(
-        request.session(), () -> replicas.count(offset, Replica::acknowledged) >= wanted);
-    request
-        .suspension()
-        .block( // an empty key range: the client blocks on no keys
-            1,
-            0,
-            timeoutMillis,
-            late -> late.integer(replicas.count(offset, Replica::acknowledged)));
+    block(
+        request,
+        () -> replicas.count(offset, Replica::acknowledged) >= wanted,
+        timeoutMillis,
+        late -> late.integer(replicas.count(offset, Replica::acknowledged)));
+  }
+
+  private void block(
+      Request request, BooleanSupplier isReached, long timeoutMillis, Consumer<RespWriter> reply) {
+    request.suspension().blockUntil(isReached, timeoutMillis, reply);
+    // Ask in a later task, so that the request follows the writes of the client's current batch.
+    request.session().output().execute(replication.replicas()::askAll);
   }
 
   private void waitForLogs(Request request, RespWriter out) {
@@ -135,11 +138,10 @@ public final class WaitCommands {
       reply.accept(out);
       return;
     }
-    replicas.await(request.session(), isReached);
     if (log != null && local > 0 && log.policy() != FsyncPolicy.NO) {
       log.whenSynced(position, new Notice(replicas));
     }
-    request.suspension().block(1, 0, timeoutMillis, reply); // an empty key range: blocks on no keys
+    block(request, isReached, timeoutMillis, reply);
   }
 
   private static final String NOT_LOGGED =

@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,6 +32,7 @@ public final class Watches implements KeyListener {
   private final KeyListeners listeners;
   private final List<Map<DatabaseKey, List<Watch>>> byShard = new ArrayList<>();
   private final List<KeyHashFilter> filters = new ArrayList<>();
+  private final AtomicInteger clients = new AtomicInteger();
   private volatile int keys;
 
   public Watches(Keyspace keyspace, KeyListeners listeners) {
@@ -50,6 +52,11 @@ public final class Watches implements KeyListener {
     } else if (any && keys == 0) {
       listeners.remove(this);
     }
+  }
+
+  /** How many clients watch a key. */
+  public int clients() {
+    return clients.get();
   }
 
   /** How many distinct keys are watched, read without locks. */
@@ -77,6 +84,9 @@ public final class Watches implements KeyListener {
       filter(entry).add(entry);
     }
 
+    if (session.watched().watches.isEmpty()) {
+      clients.incrementAndGet();
+    }
     session.watched().watches.add(watch);
     session.memory().countName(key.key(), true);
     session.watched().watchedCount = session.watched().watches.size();
@@ -170,6 +180,7 @@ public final class Watches implements KeyListener {
 
       session.watched().watches.clear();
       session.watched().watchedCount = 0;
+      clients.decrementAndGet();
       count(-count);
     }
     session.watched().setDirty(false);

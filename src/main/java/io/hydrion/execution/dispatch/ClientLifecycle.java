@@ -4,8 +4,8 @@ import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Transactions;
 import io.hydrion.execution.session.ClusterState;
+import io.hydrion.execution.session.Departure;
 import io.hydrion.execution.session.Session;
-import io.hydrion.execution.state.Pause;
 import java.util.function.Consumer;
 
 /** Removes what the parts of a server hold for a client when it leaves. Thread-safe. */
@@ -13,7 +13,6 @@ public final class ClientLifecycle {
   private final ServerContext context;
   private final CommandExecutor executor;
   private final Transactions transactions;
-  private final Pause pause;
   private final Consumer<Session> resetModules;
   private final Consumer<Session> forgetReplica;
 
@@ -23,7 +22,6 @@ public final class ClientLifecycle {
       Transactions transactions,
       Consumer<Session> resetModules,
       Consumer<Session> forgetReplica) {
-    pause = context.pause();
     this.context = context;
     this.executor = executor;
     this.transactions = transactions;
@@ -39,7 +37,6 @@ public final class ClientLifecycle {
     context.sessions().remove(session);
 
     endDeliveries(session);
-    session.waiting().cancel();
     if (session.waiting().deferCleanup(() -> disconnected(session))) {
       return;
     }
@@ -55,22 +52,10 @@ public final class ClientLifecycle {
   }
 
   private void endDeliveries(Session session) {
+    session.leave(Departure.CLOSE);
     context.pubSub().forget(session);
     resetModules.accept(session);
     context.telemetry().monitors().remove(session);
-    pause.forget(session);
-    executor.blocking().forget(session);
-  }
-
-  /**
-   * Cancels the wait of a blocked client, which the caller must then resume.
-   *
-   * @return false if its connection has already been told to resume, or is about to be
-   */
-  public boolean cancelWait(Session session) {
-    // Interrupting the client's background work also resumes its connection.
-    executor.background().interrupt(session);
-    return executor.blocking().forget(session);
   }
 
   /** Closes a client's connection at once, whatever it is doing (CLIENT KILL). */
@@ -85,7 +70,6 @@ public final class ClientLifecycle {
     context.sessions().remove(session);
     endDeliveries(session);
     executor.background().interrupt(session);
-    session.closeAfterReply();
     session.output().close(gently);
   }
 }

@@ -200,7 +200,8 @@ final class CommandPreconditions {
             && !session.modes().isMonitor
             && session.peer() != Session.Peer.REPLICA;
     if (waits) {
-      pause.postpone(session, round, session.suspend(ClientWait.Reason.PAUSE)::resume);
+      ClientWait wait = session.suspend(ClientWait.Reason.PAUSE, () -> pause.forget(session));
+      pause.postpone(session, round, wait::resume);
     }
     return waits;
   }

@@ -149,6 +149,10 @@ public final class Dispatcher {
           && !session.awaits(ClientWait.Reason.LOCK)) {
         session.waiting().endLockWait();
       }
+      ClientWait wait = session.currentWait();
+      if (wait != null) {
+        wait.begin();
+      }
       if (end - from > COUNTED_FROM) {
         // Update the client's memory usage after a large read, because the client may still hold
         // part of that input.

@@ -1,5 +1,7 @@
 package io.hydrion.execution.dispatch;
 
+import static io.hydrion.execution.session.ClientWait.NOTHING_TO_CANCEL;
+
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.session.ClientWait;
@@ -83,7 +85,7 @@ final class Throttle {
     }
     logins.countDelayed();
     session.auth().hasWaitedToLogIn = true;
-    timers.after(delay, session.suspend(ClientWait.Reason.LOGIN_DELAY)::resume);
+    timers.after(delay, session.suspend(ClientWait.Reason.LOGIN_DELAY, NOTHING_TO_CANCEL)::resume);
     return true;
   }
 

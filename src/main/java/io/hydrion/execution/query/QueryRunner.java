@@ -7,6 +7,7 @@ import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.query.RunningQuery.Place;
+import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.Session;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.BudgetException;
@@ -232,22 +233,17 @@ public final class QueryRunner implements AutoCloseable {
   /** Runs a query inside a transaction or script, within the time limit that they share. */
   private static void runNested(Request request, RespWriter out, Budget budget, Task task) {
     AtomicTimeLimit limit = new AtomicTimeLimit(request.worker(), budget, 0);
-    // In a script, this is the script's internal session, so a client disconnect does not cancel
-    // the query.
+    budget.setSupervisor(limit::check);
+    // In a script, this is the script's internal session, so a departure does not cancel the query.
     Session session = request.session();
-
-    budget.setSupervisor(
-        () -> {
-          if (session.isAbandoned()) {
-            budget.cancel();
-          } else {
-            limit.check();
-          }
-        });
+    ClientWait wait = session.currentWait();
+    Runnable restore =
+        wait == null ? () -> {} : wait.continueAs(ClientWait.Reason.QUERY, budget::cancel);
     try {
       runHere(new RunningQuery(budget, Place.NESTED, session), out, task);
     } finally {
       limit.end();
+      restore.run();
     }
   }
 
@@ -306,21 +302,25 @@ public final class QueryRunner implements AutoCloseable {
           }
         };
     budget.setSupervisor(listed);
-    request
-        .suspension()
-        .awaitToWrite(
-            () -> listed.run(compute, result),
-            (again, out) -> {
-              query.release();
-              complete(again, out, result, finish);
-            },
-            () -> {
-              query.release();
-              overhead.close();
-              admitted.decrementAndGet();
-              scheduler.end(listed.usage);
-              last.run();
-            });
+    Runnable run = () -> listed.run(compute, result);
+    CommandHandler then =
+        (again, out) -> {
+          query.release();
+          complete(again, out, result, finish);
+        };
+    Runnable end =
+        () -> {
+          query.release();
+          overhead.close();
+          admitted.decrementAndGet();
+          scheduler.end(listed.usage);
+          last.run();
+        };
+    if (mode == Mode.PARALLEL_WRITE) {
+      request.suspension().awaitToWrite(run, then, end);
+    } else {
+      request.suspension().awaitQuery(run, then, end, budget::cancel);
+    }
   }
 
   private static <T> void complete(
@@ -420,21 +420,20 @@ public final class QueryRunner implements AutoCloseable {
       }
     }
 
-    private void cancelIfUnwanted() {
-      if (Thread.currentThread().isInterrupted()
-          || (mode != Mode.PARALLEL_WRITE && session.isAbandoned())) {
+    private void cancelIfInterrupted() {
+      if (Thread.currentThread().isInterrupted()) {
         budget.cancel();
       }
     }
 
     private void checkWanted() {
-      cancelIfUnwanted();
+      cancelIfInterrupted();
       budget.checkDeadline();
     }
 
     @Override
     public void check() {
-      cancelIfUnwanted();
+      cancelIfInterrupted();
       scheduler.yieldIfDue(usage, this::checkWanted);
     }
 

@@ -27,6 +27,9 @@ public final class BlockedClients {
   /** The queue of each key, which is accessed only within its map's atomic compute methods. */
   private final List<Map<DatabaseKey, Deque<BlockedClient>>> byShard = new ArrayList<>();
 
+  /** How many clients wait for each key in XREADGROUP. */
+  private final Map<DatabaseKey, Integer> groupReaders = new ConcurrentHashMap<>();
+
   private final AtomicInteger count = new AtomicInteger();
   private final NavigableSet<BlockedClient> timed =
       new ConcurrentSkipListSet<>(
@@ -43,6 +46,22 @@ public final class BlockedClients {
   /** How many clients are blocked, on keys or on time. */
   public int size() {
     return count.get();
+  }
+
+  /** How many distinct keys clients are blocked on. */
+  public int keys() {
+    return byShard.stream().mapToInt(Map::size).sum();
+  }
+
+  /** How many of the {@link #keys} have a waiter that their deletion wakes too (XREADGROUP). */
+  public int keysOfGroups() {
+    return groupReaders.size();
+  }
+
+  private void countGroupReader(BlockedClient waiter, DatabaseKey key, int delta) {
+    if (waiter.command.command().name().equals("xreadgroup")) {
+      groupReaders.merge(key, delta, (old, more) -> old + more == 0 ? null : old + more);
+    }
   }
 
   /** The waiters with a timeout, earliest first. */
@@ -63,6 +82,7 @@ public final class BlockedClients {
   /** Adds a waiter to the queues of its keys, whose locks are held. */
   public void add(BlockedClient waiter) {
     for (DatabaseKey key : waiter.keys) {
+      countGroupReader(waiter, key, 1);
       map(key)
           .compute(
               key,
@@ -83,6 +103,7 @@ public final class BlockedClients {
     count.decrementAndGet();
     timed.remove(waiter);
     for (DatabaseKey key : waiter.keys) {
+      countGroupReader(waiter, key, -1);
       map(key)
           .computeIfPresent(
               key, (k, waiters) -> waiters.remove(waiter) && waiters.isEmpty() ? null : waiters);

@@ -52,6 +52,9 @@ public final class ClusterState {
      */
     void abandon();
 
+    /** If the client has left, lets the nodes that are running its commands know. */
+    void tellDeparture();
+
     /** Cancels the client's waits on other nodes, because the client has disconnected. */
     void close();
   }

@@ -5,7 +5,6 @@ import io.hydrion.security.audit.Actor;
 import io.hydrion.security.audit.LogTags;
 import io.hydrion.security.audit.RequestIds;
 import io.hydrion.util.io.Addresses;
-import io.hydrion.util.time.Clock;
 import java.net.InetAddress;
 import org.jspecify.annotations.Nullable;
 
@@ -45,9 +44,6 @@ public final class Session implements LogTags.Source {
   /** The client has sent SCRIPT DEBUG, and expects that its scripts do not simply run. */
   public static final int EXPECTS_DEBUGGER = 1 << 10;
 
-  /** How long the queries of a client that has closed its sending side go on. */
-  private static final long HALF_CLOSED_MILLIS = 1000;
-
   /** What is at the other end of the connection. */
   public enum Peer {
     CLIENT,
@@ -86,19 +82,16 @@ public final class Session implements LogTags.Source {
   /** Whether the client is restoring a backup; see {@link ClientMemory#setRestoring}. */
   volatile boolean isRestoring;
 
+  /** The I/O thread under which {@link Sessions} counts the client. Guarded by this object. */
+  int countedThread = Sessions.UNCOUNTED;
+
   private volatile Peer peer = Peer.CLIENT;
 
   /** The IDs of the HTTP request that this session serves, or null if there is none. */
   public volatile @Nullable RequestIds requestIds;
 
   private volatile boolean cutOff;
-  private volatile boolean hasEndedInput;
-
-  /**
-   * When the client closed its side, by the system's monotonic clock, since queries use real time.
-   */
-  private volatile long endedInputMillis;
-
+  private volatile @Nullable Departure departure;
   private volatile @Nullable Transaction transaction;
   private volatile @Nullable TrackingState tracking;
 
@@ -259,10 +252,14 @@ public final class Session implements LogTags.Source {
   /**
    * Stops the client's commands until the returned wait ends. Call this on the thread that runs its
    * current command.
+   *
+   * @param cancel runs at most once, on any thread, if a departure cancels the wait; it must not
+   *     block. It releases what the wait holds. Unless the wait {@linkplain
+   *     ClientWait#repeatsCommand repeats its command}, it also sees to it that the wait ends.
    */
-  public ClientWait suspend(ClientWait.Reason reason) {
+  public ClientWait suspend(ClientWait.Reason reason, Runnable cancel) {
     assert wait == null : "the client is already suspended";
-    ClientWait begun = new ClientWait(this, reason);
+    ClientWait begun = new ClientWait(this, reason, cancel);
     wait = begun;
     return begun;
   }
@@ -272,8 +269,9 @@ public final class Session implements LogTags.Source {
     return wait;
   }
 
+  /** Whether the client waits, and will then go on: it is not closing. */
   public boolean isSuspended() {
-    return wait != null;
+    return wait != null && !isClosing;
   }
 
   /** Whether the client's next command may run: it is neither suspended nor closing. */
@@ -302,44 +300,56 @@ public final class Session implements LogTags.Source {
     return current != null && !current.repeatsCommand();
   }
 
-  /**
-   * Whether the client's commands go on after an {@linkplain ClientWait#isInternal internal wait}.
-   */
-  public boolean isDeferred() {
-    ClientWait current = wait;
-    return current != null && current.isInternal() && !isClosing;
-  }
-
   /** Whether the connection closes once its replies have been sent. */
   public boolean isClosing() {
     return isClosing;
   }
 
-  /** Whether the connection is closing, or the client has closed its side and has probably gone. */
-  public boolean hasLeft() {
-    return hasEndedInput || isClosing();
-  }
-
   /**
-   * Whether a query for this client is no longer worth its time. A client that has closed its side
-   * may still be reading, so it is given a moment.
+   * Reports that the client has left, and applies that to its current wait, to all later ones, and
+   * to its commands on other nodes. Any thread may call it, also repeatedly.
    */
-  public boolean isAbandoned() {
-    return isClosing
-        || (hasEndedInput
-            && Clock.system().monotonicMillis() - endedInputMillis >= HALF_CLOSED_MILLIS);
+  public void leave(Departure how) {
+    synchronized (this) {
+      if (departure == null || how.compareTo(departure) > 0) {
+        departure = how;
+      }
+    }
+    if (how == Departure.CLOSE) {
+      closeAfterReply();
+    }
+    ClientWait current = wait;
+    if (current != null) {
+      current.applyDeparture();
+    }
+    ClusterState.Forwarding forwarding = cluster.forwarding();
+    if (forwarding != null) {
+      forwarding.tellDeparture();
+    }
   }
 
-  /** Whether the client has closed its sending side. */
-  public boolean hasEndedInput() {
-    return hasEndedInput;
+  /** Takes back an {@link Departure#INTERRUPT}, once the interrupted call is over. */
+  public synchronized void endInterrupt() {
+    if (departure == Departure.INTERRUPT) {
+      departure = null;
+    }
   }
 
-  /** Records that the client has closed its sending side. */
-  public void setEndedInput() {
-    if (!hasEndedInput) {
-      endedInputMillis = Clock.system().monotonicMillis();
-      hasEndedInput = true;
+  /** How the client has left; null if it has not. */
+  public @Nullable Departure departure() {
+    return departure;
+  }
+
+  /** Whether the client has left in any way, or its connection is closing. */
+  public boolean hasLeft() {
+    return departure != null || isClosing;
+  }
+
+  /** Closes a client that has left, because the commands behind a cancelled one must not run. */
+  public void dropCommands() {
+    if (!isClosing && departure != Departure.INTERRUPT) {
+      closeAfterReply();
+      output.close(true);
     }
   }
 

@@ -16,7 +16,12 @@ public final class Sessions {
   /** After how many milliseconds a client's peak reply size is forgotten, unless a test sets it. */
   public static final long REPLY_PEAK_RESET_MILLIS = 5000;
 
+  static final int UNCOUNTED = -1;
+
   private final Map<Long, Session> byId = new ConcurrentHashMap<>();
+  private final Map<Integer, Integer> countByThread = new ConcurrentHashMap<>();
+  private volatile long inputBytesMax;
+  private volatile long outputBytesMax;
 
   /**
    * The sessions grouped by {@link Addresses#network}, or null while maxclients-per-ip is off. Each
@@ -42,11 +47,50 @@ public final class Sessions {
     byId.put(session.id(), session);
     received.incrementAndGet();
     index(session);
+    recount(session);
   }
 
   public void remove(Session session) {
     byId.remove(session.id());
     index(session);
+    recount(session);
+  }
+
+  /** Updates {@link #onThread} for a client that has come, gone, or moved to another thread. */
+  public void recount(Session session) {
+    synchronized (session) {
+      countByThread.merge(session.countedThread, -1, Integer::sum);
+      session.countedThread =
+          byId.containsKey(session.id()) ? session.output().ioThread() : UNCOUNTED;
+      countByThread.merge(session.countedThread, 1, Integer::sum);
+    }
+  }
+
+  /** How many clients the I/O thread with this number serves. */
+  public int onThread(int number) {
+    return countByThread.getOrDefault(number, 0);
+  }
+
+  /** Finds the largest buffers of all clients, so that INFO need not visit each client. */
+  public void sampleBuffers() {
+    long input = 0;
+    long output = 0;
+    for (Session session : byId.values()) {
+      input = Math.max(input, session.buffers().queryCapacity);
+      output = Math.max(output, session.buffers().outputBytesMax);
+    }
+    inputBytesMax = input;
+    outputBytesMax = output;
+  }
+
+  /** The size of the largest query buffer at the last {@link #sampleBuffers}. */
+  public long inputBytesMax() {
+    return inputBytesMax;
+  }
+
+  /** The peak of any client's unsent output at the last {@link #sampleBuffers}. */
+  public long outputBytesMax() {
+    return outputBytesMax;
   }
 
   /**

@@ -80,7 +80,7 @@ public final class WaitState {
       lockWaiter = current;
       session.restrict(Session.AWAITED_LOCK, true);
     }
-    current.whenFree(miss, session.suspend(ClientWait.Reason.LOCK)::resume);
+    current.whenFree(miss, session.suspend(ClientWait.Reason.LOCK, current::close)::resume);
   }
 
   /** Gives up the reservations that the client's command made while it waited for shards. */
@@ -90,14 +90,6 @@ public final class WaitState {
       lockWaiter = null;
       session.restrict(Session.AWAITED_LOCK, false);
       current.close();
-    }
-  }
-
-  /** Releases the waiting command of a client that has been closed, unless it is running. */
-  public void cancel() {
-    ClientWait wait = session.currentWait();
-    if (wait != null) {
-      wait.cancel();
     }
   }
 

@@ -1,5 +1,7 @@
 package io.hydrion.execution.tier;
 
+import static io.hydrion.execution.session.ClientWait.NOTHING_TO_CANCEL;
+
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.ServerContext;
@@ -137,7 +139,7 @@ public final class Tiering implements AutoCloseable {
   public void postpone(Session session, List<StoreRules.Wanted> keys) {
     NamedStore store = stores.of(session.database());
     session.waiting().hasWaitedForDisk = true;
-    ClientWait wait = session.suspend(ClientWait.Reason.DISK);
+    ClientWait wait = session.suspend(ClientWait.Reason.DISK, NOTHING_TO_CANCEL);
     threads.execute(
         () ->
             attempt(

@@ -189,9 +189,9 @@ public final class Exchange {
     return backend.context().budget().work();
   }
 
-  /** Whether the server has closed the client. Any thread may call it. */
+  /** Whether the client has gone or has been closed. Any thread may call it. */
   public boolean isClosing() {
-    return session.session().isClosing() || connection.memory().isCutOff();
+    return session.isClosed() || connection.memory().isCutOff();
   }
 
   /** Runs a step on the client's event loop. Any thread may call it. */
@@ -443,10 +443,15 @@ public final class Exchange {
     if (context.response().closed()) {
       return;
     }
+    if (result == null && session.session().isClosing()) {
+      connection.closed(); // an error would suggest that the commands have not run
+      return;
+    }
     guard(
         () -> {
           if (result == null) {
-            throw closed(failure);
+            String cause = failure == null ? "" : OsErrors.withoutClasses(failure);
+            throw new HttpException(503, "ERR the commands were aborted: " + cause);
           }
           commands.release();
           OutputBuffer replies = new OutputBuffer(result.array(), result.length());
@@ -460,23 +465,16 @@ public final class Exchange {
             // The commands have already run, so failing now could lose popped elements.
             converted.add(isConverted ? counted : 0);
             then.accept(replies);
+          } catch (HttpException e) {
+            if (e != OutputBuffer.outOfMemory()) {
+              throw e;
+            }
+            clientMemory.evict(session.session(), "there is no memory for its response");
           } finally {
             replies.release();
             holdInput(-Math.min(counted, inputBytes));
           }
         });
-  }
-
-  private HttpException closed(@Nullable Throwable failure) {
-    if (session.lacksMemory()) {
-      return OutputBuffer.outOfMemory();
-    }
-    return session.session().isCutOff()
-        ? new HttpException(400, "ERR the replies exceed http-max-body-size")
-        : new HttpException(
-            503,
-            "ERR the commands were aborted: "
-                + (failure == null ? "" : OsErrors.withoutClasses(failure)));
   }
 
   private void guard(Runnable step) {

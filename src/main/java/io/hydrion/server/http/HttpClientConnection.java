@@ -1,11 +1,10 @@
 package io.hydrion.server.http;
 
-import static io.hydrion.config.Directives.HTTP_MAX_BODY_SIZE;
 import static io.hydrion.config.Directives.HTTP_TIMEOUT;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.execution.Worker;
-import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.Departure;
 import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.security.audit.Actor;
 import io.hydrion.security.audit.RequestIds;
@@ -83,6 +82,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   private List<String> certifiedNames = List.of();
   private String name = "";
   private boolean isRefused;
+  private boolean hasEndedInput;
   private int requests;
   private volatile boolean hasRequests;
 
@@ -93,9 +93,6 @@ public final class HttpClientConnection extends ChannelDuplexHandler
 
   /** Resumes the request that is deferred until the client has read the earlier responses. */
   private @Nullable Runnable deferred;
-
-  /** The session of the latest request that runs commands. */
-  private @Nullable LocalConnection current;
 
   /** Whether responses may keep streaming until the client disconnects. */
   private boolean isEndless;
@@ -201,6 +198,8 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   @Override
   public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
     if (event == ChannelInputShutdownEvent.INSTANCE) {
+      hasEndedInput = true;
+      List.copyOf(busy).forEach(each -> each.session().leave(Departure.END_OF_INPUT));
       closeWhenAnswered(ctx, -1);
     } else if (event == ChannelOutputShutdownEvent.INSTANCE && !isRefused) {
       // Netty shuts down the output when a socket write fails, so close the whole connection.
@@ -214,7 +213,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
 
   /**
    * Closes the connection once all received requests are answered. There is no way to tell whether
-   * a half-closed client is still reading, so the connection is not kept open for blocked commands
+   * a half-closed client is still reading, so the connection is not kept open for endless responses
    * or incomplete requests.
    *
    * @param begunBefore {@link #begun} at the last check if the connection was idle then, else -1;
@@ -223,11 +222,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   private void closeWhenAnswered(ChannelHandlerContext ctx, long begunBefore) {
     boolean isIdle =
         deferred == null && ctx.channel().isWritable() && (requests == 0 || waitingSinceNanos != 0);
-    Session session = current == null ? null : current.session();
-    if (session != null) {
-      session.setEndedInput();
-    }
-    if (isEndless || (session != null && session.isSuspended() && !session.isDeferred())) {
+    if (isEndless) {
       ctx.close();
     } else if (isIdle && begun == begunBefore) {
       ctx.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(sent -> ctx.channel().close());
@@ -449,7 +444,9 @@ public final class HttpClientConnection extends ChannelDuplexHandler
       requireAdmitted(admit());
     }
     LocalConnection session = idle.remove();
-    current = session;
+    if (hasEndedInput) {
+      session.session().leave(Departure.END_OF_INPUT);
+    }
     busy.add(session);
     return session;
   }
@@ -463,9 +460,6 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   /** Releases a session obtained from {@link #acquire}. */
   void release(LocalConnection session, boolean isReusable) {
     assert confinement.holds();
-    if (current == session) {
-      current = null;
-    }
     if (!busy.remove(session)) {
       return; // the session was already closed with the connection
     }
@@ -474,7 +468,10 @@ public final class HttpClientConnection extends ChannelDuplexHandler
       idle.push(session);
     } else {
       // Closing takes effect later, but the session must not count beside the one that replaces it.
-      backend.context().sessions().remove(session.session());
+      // One that waits counts until its command has ended.
+      if (!session.session().isSuspended()) {
+        backend.context().sessions().remove(session.session());
+      }
       session.close();
       if (idle.isEmpty() && busy.isEmpty() && requireNonNull(channel).isActive()) {
         // Replace the connection's last session, so that the open connection still counts towards
@@ -517,7 +514,6 @@ public final class HttpClientConnection extends ChannelDuplexHandler
             user);
     session.session().memory().isHttp = true;
     applyName(session);
-    session.limitReplies(backend.settings().get(HTTP_MAX_BODY_SIZE));
     return session;
   }
 

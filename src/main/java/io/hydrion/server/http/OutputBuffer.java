@@ -36,6 +36,11 @@ public final class OutputBuffer {
    */
   private static final int DOUBLED_MAX = 1 << 20;
 
+  /** Has no stack trace. Its identity tells it from the OOM reply of a command. */
+  @SuppressWarnings("StaticAssignmentOfThrowable")
+  private static final HttpException OUT_OF_MEMORY =
+      new HttpException(503, NoMemoryException.WORK_ERROR);
+
   private byte[] bytes;
   private int length;
 
@@ -162,7 +167,7 @@ public final class OutputBuffer {
 
   /** The error for a request or a response that there is no memory for. */
   public static HttpException outOfMemory() {
-    return new HttpException(503, NoMemoryException.WORK_ERROR);
+    return OUT_OF_MEMORY;
   }
 
   public OutputBuffer add(char ascii) {

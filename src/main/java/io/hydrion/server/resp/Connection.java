@@ -11,6 +11,7 @@ import io.hydrion.config.Settings;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.dispatch.InputBatch;
 import io.hydrion.execution.session.ClientWait;
+import io.hydrion.execution.session.Departure;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.protocol.RespWriter;
@@ -26,6 +27,7 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelPipeline;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
+import io.netty.channel.socket.DuplexChannel;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -55,6 +57,9 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
    * waiting.
    */
   private static final int SUSPENDED_MAX = 64 * 1024;
+
+  /** The input of one paused client may take one of this many parts of work-memory. */
+  private static final int PAUSED_PARTS = 16;
 
   private final Backend backend;
   private LoopContext loop;
@@ -174,11 +179,11 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
   @Override
   public void channelInactive(ChannelHandlerContext ctx) {
     isDraining = true;
-    session.setEndedInput();
+    session.leave(Departure.DISCONNECT);
     endIfInactive();
   }
 
-  /** Ends the session of a closed socket, unless one of its commands is still deferred. */
+  /** Ends the session of a closed socket, unless one of its commands is still waiting. */
   void endIfInactive() {
     assert channel.eventLoop().inEventLoop();
     if (!isDraining) {
@@ -191,7 +196,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
     while (unfinished && session.isRunnable() && !(isNode && output.isBatchFull())) {
       runBatch(); // process the input received before the disconnect
     }
-    if (isNode || !session.isDeferred()) {
+    if (isNode || !session.isSuspended()) {
       isDraining = false;
       end();
     }
@@ -211,7 +216,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
     if (event == ChannelInputShutdownEvent.INSTANCE) {
       loop.input.run();
       ended = true;
-      session.setEndedInput();
+      session.leave(Departure.END_OF_INPUT);
       closeIfEnded();
     } else if (event instanceof TlsPeer peer && !isEncrypted) {
       isEncrypted = true;
@@ -253,7 +258,11 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
     if (ended && !unfinished) {
       output.writeMessages();
       output.flush();
-      if (!output.isHeld() && !output.isExpecting() && !session.isDeferred()) {
+      if (output.isHeld() || output.isExpecting() || session.isSuspended()) {
+        return;
+      } else if (session.peer() == Session.Peer.NODE) {
+        output.close(true); // a node reads all of its replies
+      } else {
         channel.close();
       }
     }
@@ -444,21 +453,32 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
    * waits for the client to take its replies, which it may do only after it has written everything.
    */
   void updateReading() {
-    if (!session.hasEndedInput()) {
+    if (!hasEndedInput(channel)) {
       boolean isPaused = isHeldUp() || hasEnoughInput();
       channel.config().setAutoRead(!isMoving && (!isPaused || session.isClosing()));
     }
   }
 
+  /** Whether nothing more can arrive. Netty fails if reading is resumed then. */
+  static boolean hasEndedInput(Channel channel) {
+    return !channel.isActive()
+        || (channel instanceof DuplexChannel duplex && duplex.isInputShutdown());
+  }
+
   /**
-   * Whether reading pauses until the client's wait ends. That never applies to a blocked client,
-   * which may wait forever: its disconnect would go unnoticed behind the unread input, and it would
-   * still take an element.
+   * Whether reading pauses until the client's wait ends. A departure arrives behind all input, so
+   * reading goes on where one would end the wait: always for a blocked client, which would
+   * otherwise take an element, and for a paused one until it holds its share of work-memory.
    */
   private boolean hasEnoughInput() {
-    return !session.isRunnable()
-        && input.length() > SUSPENDED_MAX
-        && !session.awaits(ClientWait.Reason.BLOCKED);
+    if (session.isRunnable() || input.length() <= SUSPENDED_MAX) {
+      return false;
+    }
+    ClientWait wait = session.currentWait();
+    return wait == null
+        || !wait.endsOnDeparture()
+        || (wait.reason() != ClientWait.Reason.BLOCKED
+            && input.length() > backend.context().budget().work().limit() / PAUSED_PARTS);
   }
 
   /**

@@ -924,6 +924,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   void setLoop(LoopContext next) {
     loop = next;
+    backend.context().sessions().recount(session);
   }
 
   @Override
@@ -1008,7 +1009,11 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   @Override
   public void schedule(Runnable task, long delayNanos) {
-    channel.eventLoop().schedule(task, delayNanos, TimeUnit.NANOSECONDS);
+    try {
+      channel.eventLoop().schedule(task, delayNanos, TimeUnit.NANOSECONDS);
+    } catch (RejectedExecutionException e) {
+      // The server has shut down, which also closed this connection.
+    }
   }
 
   /**

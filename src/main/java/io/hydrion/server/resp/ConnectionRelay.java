@@ -4,6 +4,8 @@ import io.hydrion.cluster.ReplicationGroup;
 import io.hydrion.cluster.proxy.ForwardedClient;
 import io.hydrion.cluster.proxy.ForwardingTransport;
 import io.hydrion.cluster.topology.Node;
+import io.hydrion.execution.session.ClientWait;
+import io.hydrion.execution.session.Departure;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.protocol.Errors;
@@ -112,10 +114,6 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
       if (target == null || !target.id().equals(loginNode)) {
         login.close();
       }
-    } else if (wait != null && session.hasEndedInput()) {
-      // The client hung up while waiting for a primary, so close it instead of running its commands
-      // later.
-      client.close();
     } else if (group.serves()) {
       serveHere();
     } else if (target == null) {
@@ -128,9 +126,10 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
 
   private void countFailure(ReplicationGroup group) {
     if (wait == null) {
-      wait = group.beginWait(session);
+      wait = group.beginWait();
+      session.suspend(ClientWait.Reason.FAILOVER, ClientWait.NOTHING_TO_CANCEL).begin();
     }
-    if (!wait.getAsBoolean()) {
+    if (!session.isClosing() && !wait.getAsBoolean()) {
       refuse(Errors.CLUSTER_DOWN);
     }
   }
@@ -144,10 +143,11 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
     assert client.eventLoop().inEventLoop();
     ChannelHandlerContext ctx = client.pipeline().context(this);
     session.cluster().setRelayed(false);
+    session.resume(backend.clock().millis());
     readClient(true);
     takeEarly().forEach(ctx::fireChannelRead);
     ctx.fireChannelReadComplete();
-    if (session.hasEndedInput()) {
+    if (Connection.hasEndedInput(client)) {
       ctx.fireUserEventTriggered(ChannelInputShutdownEvent.INSTANCE);
     }
     client.pipeline().remove(this);
@@ -201,7 +201,9 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
     // Check that the primary has not changed during the login. If it changes later, the replication
     // group closes this relayed connection.
     Node current = group.remotePrimary();
-    if (current == null || !current.id().equals(loginNode) || !client.isActive()) {
+    if (current == null
+        || !current.id().equals(loginNode)
+        || !session.resume(backend.clock().millis())) {
       channel.close();
       return;
     }
@@ -210,7 +212,7 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
     takeEarly().forEach(bytes -> channel.write(bytes, channel.voidPromise()));
     channel.flush();
     readClient(channel.isWritable());
-    if (session.hasEndedInput()) {
+    if (Connection.hasEndedInput(client)) {
       endOutput(channel);
     }
   }
@@ -221,7 +223,7 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
    */
   private void readClient(boolean reads) {
     assert client.eventLoop().inEventLoop();
-    client.config().setAutoRead(reads && !session.hasEndedInput());
+    client.config().setAutoRead(reads && !Connection.hasEndedInput(client));
   }
 
   private List<ByteBuf> takeEarly() {
@@ -293,7 +295,7 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
   @Override
   public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
     if (event == ChannelInputShutdownEvent.INSTANCE) {
-      session.setEndedInput();
+      session.leave(Departure.END_OF_INPUT);
       if (primary != null) {
         endOutput(primary);
       } else if (early.isEmpty()) {

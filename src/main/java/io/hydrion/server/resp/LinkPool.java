@@ -69,6 +69,10 @@ final class LinkPool {
     final ClientOutput output;
     final Deque<Commands> unsent = new ArrayDeque<>(2);
     int unanswered;
+
+    /** Whether the client has left, though it may still take its replies. */
+    boolean hasLeft;
+
     boolean isGone;
 
     /** The batch that carries this client's unanswered commands, or null if there are none. */
@@ -140,7 +144,7 @@ final class LinkPool {
     Borrower client = borrowers.computeIfAbsent(commands.caller.output(), Borrower::new);
     client.unsent.add(commands);
     Batch batch = client.batch;
-    if (batch != null && batch.borrowers.peekLast() == client) {
+    if (batch != null && batch.borrowers.peekLast() == client && !batch.link.isClosed()) {
       transmit(client, batch);
     } else if (batch == null && client.unsent.size() == 1) {
       enqueue(client);
@@ -243,8 +247,8 @@ final class LinkPool {
   }
 
   /**
-   * Returns a finished batch's connection to the pool, or closes it if no client is left to read
-   * its replies.
+   * Returns a finished batch's connection to the pool, or tells the other node if all of its
+   * clients have left.
    */
   private void settle(Batch batch) {
     if (batch.borrowers.isEmpty()) {
@@ -252,12 +256,14 @@ final class LinkPool {
       release(batch.link);
       return;
     }
+    boolean awaitsReplies = false;
     for (Borrower client : batch.borrowers) {
-      if (!client.isGone) {
+      if (!client.hasLeft) {
         return;
       }
+      awaitsReplies |= !client.isGone;
     }
-    batch.link.closeWhenSent();
+    batch.link.closeWhenSent(awaitsReplies);
   }
 
   private void release(NodeLink link) {
@@ -318,6 +324,18 @@ final class LinkPool {
     remove(client).forEach(each -> each.then.accept(NOT_SENT));
   }
 
+  /** Handles a client that has left, but still takes the replies to its commands. */
+  void tellDeparture(ClientOutput output) {
+    assert loop.inEventLoop();
+    Borrower client = borrowers.get(output);
+    if (client != null) {
+      client.hasLeft = true;
+      if (client.batch != null) {
+        settle(client.batch);
+      }
+    }
+  }
+
   /**
    * Handles a disconnected client: its commands are still forwarded, but their replies are not
    * awaited.
@@ -328,6 +346,7 @@ final class LinkPool {
     if (client == null) {
       return;
     }
+    client.hasLeft = true;
     client.isGone = true;
     if (!client.unsent.isEmpty()) {
       long bytes =

@@ -30,6 +30,7 @@ import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelOutboundBuffer;
+import io.netty.channel.socket.DuplexChannel;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -535,14 +536,18 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
     return open;
   }
 
-  /** Closes an accepted connection once its commands have left, without waiting for replies. */
-  void closeWhenSent() {
-    Channel open = Objects.requireNonNull(channel);
-    if (!isClosed) {
-      isClosed = true;
-      flush(open);
-      open.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);
-    }
+  /**
+   * Closes an accepted connection once its commands have left.
+   *
+   * @param awaitsReplies whether to close only the sending side, and leave the rest to the other
+   *     node
+   */
+  void closeWhenSent(boolean awaitsReplies) {
+    DuplexChannel open = (DuplexChannel) Objects.requireNonNull(channel);
+    isClosed = true;
+    flush(open);
+    open.writeAndFlush(Unpooled.EMPTY_BUFFER)
+        .addListener(awaitsReplies ? sent -> open.shutdownOutput() : ChannelFutureListener.CLOSE);
   }
 
   @Override

@@ -190,17 +190,26 @@ final class NodeLinks implements ForwardingTransport {
     if (own != null) {
       own.values().forEach(NodeLink::close);
     }
-    EventLoop loop = loop(output);
-    runLater(loop, () -> forget(loop, output));
+    inPools(output, pool -> pool.forget(output));
   }
 
-  private void forget(EventLoop loop, ClientOutput output) {
-    pools.forEach(
-        (key, pool) -> {
-          if (key.loop == loop) {
-            pool.forget(output);
-          }
-        });
+  @Override
+  public void tellDeparture(ClientOutput output) {
+    inPools(output, pool -> pool.tellDeparture(output));
+  }
+
+  /** Runs a task for each pool that a client uses, on their event loop. */
+  private void inPools(ClientOutput output, Consumer<LinkPool> task) {
+    EventLoop loop = loop(output);
+    runLater(
+        loop,
+        () ->
+            pools.forEach(
+                (key, pool) -> {
+                  if (key.loop == loop) {
+                    task.accept(pool);
+                  }
+                }));
   }
 
   /**

@@ -557,6 +557,7 @@ public final class RespServer implements AutoCloseable {
         }
       }
       closeIdle();
+      backend.context().sessions().sampleBuffers();
       backend.context().clientMemory().updateAll();
       contexts.forEach((loop, context) -> loop.execute(context.worker::forgetValues));
     } catch (RejectedExecutionException e) {

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
-import io.hydrion.execution.session.InternalSession;
 import io.hydrion.testing.ManualClock;
 import org.junit.jupiter.api.Test;
 
@@ -22,7 +21,7 @@ class FailoverWaitTest {
    * after each attempt.
    */
   private long waitedMillis(Runnable meanwhile) {
-    FailoverWait.Wait wait = failover.begin(InternalSession.SESSION);
+    FailoverWait.Wait wait = failover.begin();
     long millis = 0;
     for (; millis < 60_000 && wait.mayRetry(); millis += 100) {
       clock.advanceMillis(100);

@@ -14,11 +14,11 @@ import java.net.Socket;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.time.Duration;
 import java.util.List;
-import java.util.StringJoiner;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -95,50 +95,18 @@ class HostileClientTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"/pipeline", "/multi-exec"})
-  void popsBeyondTheLimit_areRefused_andTheEarlierOnesAreReturned(String path) {
+  void repliesBeyondTheLimitOfBodies_areAllSent(String path) {
     try (HttpServerFixture http = new HttpServerFixture("http-max-body-size", "1000000")) {
       int count = 1000;
       for (int i = 0; i < count; i++) {
         http.server.client().call("RPUSH", "a", "<" + "x".repeat(2000));
       }
-      String pop = "[\"LPOP\",\"a\"]";
+      String commands = "[[\"LPOP\",\"a\"],[\"LRANGE\",\"a\",0,-1],[\"LPOP\",\"a\"]]";
 
-      String response = http.post(path, "[" + (pop + ",").repeat(count - 1) + pop + "]");
+      String response = http.post(path, commands);
 
-      long popped = response.chars().filter(c -> c == '<').count();
-      assertThat(popped).as("%.200s", response).isBetween(450L, 500L);
-      assertThat(http.server.client().call("LLEN", "a")).isEqualTo(count - popped);
-    }
-  }
-
-  @Test
-  @Integration
-  void popOfManyShortMembersBeyondTheLimit_removesNothing() {
-    try (HttpServerFixture http = new HttpServerFixture("http-max-body-size", "1000000")) {
-      http.server.client().call("EVAL", "for i=1,150000 do redis.call('sadd','a','m'..i) end", "0");
-
-      assertThat(http.post("/spop/a/100000", "")).startsWith("400");
-
-      assertThat(http.server.client().call("SCARD", "a")).isEqualTo(150_000L);
-    }
-  }
-
-  @Test
-  void valuesThatWritesHaveTaken_areReturned_whenTheRequestReachesTheLimit() {
-    try (HttpServerFixture http = new HttpServerFixture("http-max-body-size", "1000000")) {
-      StringJoiner pipeline = new StringJoiner(",", "[", "]");
-      for (int i = 0; i < 20; i++) {
-        http.server.client().set("k" + i, "<" + "x".repeat(200_000));
-        pipeline.add("[\"GETDEL\",\"k" + i + "\"]");
-      }
-      assertThat(http.post("/pipeline", pipeline.toString()).chars().filter(c -> c == '<'))
-          .hasSize(5);
-      assertThat(http.server.client().call("DBSIZE")).isEqualTo(15L);
-
-      http.server.client().call("RPUSH", "a", "first", "x".repeat(2_000_000));
-      String script = "[\"EVAL\",\"while true do return redis.call('lpop','a') end\",0]";
-      assertThat(http.post("/pipeline", "[" + script + ",[\"LPOP\",\"a\"]]"))
-          .contains("first", "OOM");
+      assertThat(response.chars().filter(c -> c == '<').count()).isEqualTo(count + 1L);
+      assertThat(http.server.client().call("LLEN", "a")).isEqualTo(count - 2L);
     }
   }
 
@@ -149,7 +117,7 @@ class HostileClientTest {
         "[\"BLMPOP\",0,1,\"a\",\"LEFT\",\"COUNT\",1]",
         "[\"BRPOPLPUSH\",\"a\",\"b\",0]"
       })
-  void blockedPopBeyondTheLimit_isReturned_andLaterCommandsDoNotRun(String pop) {
+  void blockedPopBeyondTheLimitOfBodies_isReturned_andLaterCommandsRun(String pop) {
     try (HttpServerFixture http = new HttpServerFixture("http-max-body-size", "100000")) {
       String element = "x".repeat(500_000);
       CompletableFuture<String> response =
@@ -160,32 +128,25 @@ class HostileClientTest {
       http.server.client().call("RPUSH", "a", element);
 
       assertThat(response.join().replace(element, "ELEMENT"))
-          .matches("200 .*ELEMENT.*(,\\{\"error\":\"ERR not run[^}]*}){2}]");
-      assertThat(http.server.client().call("EXISTS", "n")).isEqualTo(0L);
+          .matches("200 .*ELEMENT.*,\\{\"result\":1},\\{\"result\":\"PONG\"}]");
       assertServes(http);
     }
   }
 
-  @Test
-  void jsonPopBeyondTheLimit_removesNothing() {
-    try (HttpServerFixture http = new HttpServerFixture("http-max-body-size", "1000000")) {
-      http.server.client().call("JSON.SET", "a", ".", "[\"" + "x".repeat(2_000_000) + "\"]");
-
-      assertThat(http.post("/json.arrpop/a", "")).startsWith("400");
-
-      assertThat(http.server.client().call("JSON.ARRLEN", "a")).isEqualTo(1L);
-    }
-  }
-
-  @Test
-  void hugeReplies_areRefused() {
-    try (HttpServerFixture http = new HttpServerFixture("http-max-body-size", "1000000")) {
+  /** As on the RESP port, an error would suggest that the commands have not run. */
+  @ParameterizedTest
+  @CsvSource({"client-output-buffer-limit, normal 1mb 0 0", "maxmemory-clients, 1mb"})
+  void repliesBeyondAClientsMemory_closeTheConnection(String directive, String limit)
+      throws IOException {
+    try (HttpServerFixture http = new HttpServerFixture(directive, limit)) {
       http.server.client().set("a", "x".repeat(100_000));
-      String pipeline = "[" + "[\"GET\",\"a\"],".repeat(50) + "[\"PING\"]]";
-      String refused = "400 {\"error\":\"ERR the replies exceed http-max-body-size\"}";
-      assertThat(http.post("/pipeline", pipeline)).isEqualTo(refused);
-      http.server.client().set("a", "x".repeat(2_000_000));
-      assertThat(http.get("/get/a")).isEqualTo(refused);
+      String body = "[" + "[\"GET\",\"a\"],".repeat(50) + "[\"INCR\",\"n\"]]";
+      String head =
+          "POST /pipeline HTTP/1.1\r\nHost: localhost\r\nContent-Length: " + body.length();
+
+      assertThat(http.exchange(head + "\r\n\r\n" + body)).isEmpty();
+
+      assertThat(http.server.client().call("EXISTS", "n")).isEqualTo(0L);
       assertServes(http);
     }
   }
