@@ -169,8 +169,9 @@ class HostilePeersTest extends HostilePeersFixture {
     for (int i = 0; i < 2; i++) {
       assertThat(http("POST /streams/a", Bytes.of("{\"data\":\"" + text + "\"}")))
           .contains(" 503 ", "OOM");
-      assertThat(http("POST /", Bytes.of("[\"ECHO\",\"" + text + "\"]")).substring(0, 13))
-          .matches(".* (200|503) ");
+      // If the request fits but its reply does not, the client is closed without a response.
+      String echo = http("POST /", Bytes.of("[\"ECHO\",\"" + text + "\"]"));
+      assertThat(echo.substring(0, Math.min(13, echo.length()))).matches("|.* (200|503) ");
     }
   }
 
