@@ -25,8 +25,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs slow work that a command needs before it can finish, without holding locks, such as
- * MIGRATE's exchange with another server. The client waits meanwhile. Thread-safe.
+ * Runs slow work that a command needs before it can finish, without holding locks, such as a query.
+ * The client waits meanwhile. Thread-safe.
  */
 public final class BackgroundWork {
   private static final Logger LOG = LoggerFactory.getLogger(BackgroundWork.class);

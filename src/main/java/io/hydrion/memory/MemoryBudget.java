@@ -60,6 +60,8 @@ public final class MemoryBudget implements AutoCloseable {
     DATABASES(Kind.WORK),
     /** RESP connections and their buffers. */
     CLIENTS(Kind.WORK),
+    /** The places of messages in the queues of their receivers. */
+    MESSAGES(Kind.WORK),
     /** The keys that clients have cached, and invalidations that wait to be sent. */
     TRACKING(Kind.WORK),
     /** HTTP and gRPC connections, with their requests and responses. */

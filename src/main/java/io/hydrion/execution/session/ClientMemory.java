@@ -9,6 +9,7 @@ import static java.util.Objects.requireNonNull;
 import io.hydrion.config.Settings;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.memory.Reservation;
 import io.hydrion.memory.WorkMemory;
 import io.hydrion.util.text.Printable;
 import io.hydrion.util.text.UserData;
@@ -94,6 +95,7 @@ public final class ClientMemory {
   private final MemoryBudget budget;
   private final WorkMemory work;
   private final PendingLogins logins;
+  private final Reservation queuedMessages;
 
   /** The progress of each client that holds memory during the current shortage. Guarded by this. */
   private Map<Session, Progress> progress = Map.of();
@@ -125,6 +127,7 @@ public final class ClientMemory {
   public ClientMemory(Settings settings, Sessions sessions, MemoryBudget budget, Clock clock) {
     logins = new PendingLogins(clock);
     work = budget.work();
+    queuedMessages = work.reservation(Part.MESSAGES);
     this.clock = clock;
     this.budget = budget;
     this.settings = settings;
@@ -185,6 +188,22 @@ public final class ClientMemory {
    */
   public boolean isBacklogged() {
     return unfreed.get() > 0 && work.excess() > 0;
+  }
+
+  /** Counts more or fewer bytes for the places of messages in their receivers' queues. */
+  public void countQueuedMessages(long delta) {
+    queuedMessages.add(delta);
+  }
+
+  /**
+   * Closes a client whose queue of messages has grown, if such queues have used up the memory. One
+   * command can fill all of them before any receiver's thread runs, so closing the largest clients
+   * would free nothing in time.
+   */
+  public void closeIfFlooded(Session receiver) {
+    if (queuedMessages.bytes() > share() && work.excess() > 0) {
+      evict(receiver, FULL);
+    }
   }
 
   /** Updates a client's memory usage, and closes clients if the total now exceeds the limit. */

@@ -12,10 +12,7 @@ import org.jspecify.annotations.Nullable;
 public final class WaitState {
   private volatile @Nullable BlockedClient waiter;
 
-  /**
-   * The thread doing background work that the client waits for, such as MIGRATE's exchange with
-   * another server.
-   */
+  /** The thread doing background work that the client waits for. */
   private volatile @Nullable Thread backgroundThread;
 
   /** Whether the current command has already waited for the disk tier. */

@@ -101,7 +101,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   /** How many bytes the socket had taken at the last {@link #checkProgress}. */
   private long checkedSentBytes;
 
-  private final MessageQueue messages = new MessageQueue();
+  private final MessageQueue messages;
 
   /** Most clients never get a message, and this saves their requests a look at the queue. */
   private volatile boolean hasHadMessages;
@@ -175,6 +175,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     this.channel = channel;
     this.connection = connection;
     ServerContext context = backend.context();
+    messages = new MessageQueue(context.clientMemory());
     session = new Session(context.sessions().nextId(), this, addresses, context.clock().millis());
     outputGuard =
         new OutputBufferLimiter(session, context.sessions(), backend.settings(), context.clock());
@@ -782,7 +783,9 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     if (!hasHadMessages) {
       hasHadMessages = true;
     }
-    messages.add(message);
+    if (messages.add(message)) {
+      backend.context().clientMemory().closeIfFlooded(session);
+    }
     scheduleMessages();
   }
 

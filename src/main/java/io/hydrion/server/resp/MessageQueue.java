@@ -1,11 +1,13 @@
 package io.hydrion.server.resp;
 
+import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.execution.session.ReplyBarrier;
 import io.hydrion.memory.OwnedBytes;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import java.util.Deque;
 import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -24,6 +26,12 @@ final class MessageQueue {
    */
   private static final int WAITING_MAX = 256;
 
+  /** The places in the queue are counted as client memory in steps of this many. */
+  private static final int PLACES_PER_STEP = 32;
+
+  /** The heap that a step's messages and their nodes take, without their content. */
+  private static final int STEP_BYTES = PLACES_PER_STEP * 56;
+
   /**
    * A queued message, with a check of whether it is still wanted at sending time, and what it waits
    * for.
@@ -33,22 +41,39 @@ final class MessageQueue {
 
   private final Deque<Message> messages = new ConcurrentLinkedDeque<>();
   private final AtomicLong bytes = new AtomicLong();
+  private final AtomicInteger size = new AtomicInteger();
+  private final ClientMemory memory;
   private int offset;
   private volatile boolean hasHadShared;
 
-  void add(Message message) {
-    // Count before enqueuing, so that the total is never too low.
-    bytes.addAndGet(message.bytes.length());
+  MessageQueue(ClientMemory memory) {
+    this.memory = memory;
+  }
+
+  /** Adds a message, and returns whether the queue now counts for more memory. */
+  boolean add(Message message) {
+    boolean hasGrown = count(message);
     messages.add(message);
     if (message.bytes.owners() > 1) {
       hasHadShared = true;
     }
+    return hasGrown;
   }
 
   /** Adds a message ahead of all others. The event loop must not be taking messages meanwhile. */
   void addFirst(Message message) {
-    bytes.addAndGet(message.bytes.length());
+    count(message);
     messages.addFirst(message);
+  }
+
+  /** Counts a message before it is queued, so that the totals are never too low. */
+  private boolean count(Message message) {
+    bytes.addAndGet(message.bytes.length());
+    boolean isStep = size.incrementAndGet() % PLACES_PER_STEP == 0;
+    if (isStep) {
+      memory.countQueuedMessages(STEP_BYTES);
+    }
+    return isStep;
   }
 
   @Nullable Message peek() {
@@ -59,6 +84,9 @@ final class MessageQueue {
   OwnedBytes remove() {
     OwnedBytes first = messages.remove().bytes;
     bytes.addAndGet(-first.length());
+    if (size.getAndDecrement() % PLACES_PER_STEP == 0) {
+      memory.countQueuedMessages(-STEP_BYTES);
+    }
     offset = 0;
     return first;
   }
@@ -87,11 +115,11 @@ final class MessageQueue {
    * writable.
    */
   boolean isLong() {
-    return messages.stream().skip(WAITING_MAX).findAny().isPresent();
+    return size() > WAITING_MAX;
   }
 
   int size() {
-    return messages.size();
+    return size.get();
   }
 
   /** The total length of the queued messages, including chunks already taken from the first one. */

@@ -1,5 +1,6 @@
 package io.hydrion.server.http.routes;
 
+import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.execution.session.OutputBufferLimiter;
 import io.hydrion.memory.Heap;
 import io.hydrion.protocol.Replies;
@@ -36,6 +37,9 @@ final class MessageStream implements LocalConnection.User {
 
   /** The estimated object overhead of an unsent message, in bytes. */
   private static final int MESSAGE_BYTES = 320;
+
+  /** The heap that a message takes beside its bytes, until the event loop gets to it. */
+  private static final int TASK_BYTES = 64;
 
   private static final String DATA = "data: ";
 
@@ -98,7 +102,15 @@ final class MessageStream implements LocalConnection.User {
   public void send(byte[] messages) {
     if (!session.session().isCutOff()) {
       unsentBytes.addAndGet(messages.length);
-      connection.executeLater(() -> write(messages));
+      ClientMemory memory = gateway.backend().context().clientMemory();
+      long queuedBytes = TASK_BYTES + messages.length;
+      memory.countQueuedMessages(queuedBytes);
+      connection.executeLater(
+          () -> {
+            memory.countQueuedMessages(-queuedBytes);
+            write(messages);
+          });
+      memory.closeIfFlooded(session.session());
     }
   }
 
