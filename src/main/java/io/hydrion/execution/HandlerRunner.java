@@ -291,7 +291,7 @@ final class HandlerRunner {
   private boolean handle(Request request, CommandHandler handler, RespWriter out, Effects effects) {
     long changes = request.worker().stats().dirty;
     int length = out.length();
-    long drained = out.beginReply();
+    long drained = out.drained();
     Session session = request.session();
     try {
       if (serverFlags.hasCommandHooks()) {

@@ -219,11 +219,6 @@ public final class RespWriter {
     return drained;
   }
 
-  /** Marks the start of a command's reply, and returns {@link #drained}. */
-  public long beginReply() {
-    return drained;
-  }
-
   /** Passes what has been written on to the sink, if there is one. */
   public void drain() {
     if (sink != null && length > 0) {
