@@ -160,8 +160,8 @@ class StoreTenantsTest extends StoreServers {
     String command = "MIGRATE 127.0.0.1 " + server.port() + " k 17 60000 COPY ";
     assertThat(run(tenant, command + "AUTH2 tenant pw")).asString().contains("NOPERM");
     check(in(server, "other"), "GET k", null);
-    check(in(server, "own"), command.strip(), "OK");
-    check(in(server, "other"), "GET k", "v");
+    check(in(server, "own"), command.strip(), "-ERR Target instance is this server");
+    check(in(server, "other"), "GET k", null);
   }
 
   @Test
