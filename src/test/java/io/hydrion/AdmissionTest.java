@@ -95,6 +95,20 @@ class AdmissionTest extends FullCacheFixture {
     }
   }
 
+  @Test
+  void messageThatManyPatternsMatch_doesNotEndTheServer() throws IOException {
+    start(true, "-Xmx64m", "");
+    List<RawSocket> subscribers = new ArrayList<>();
+    for (int i = 0; i < 200; i++) {
+      subscribers.add(new RawSocket(port));
+      assertThat(subscribers.getLast().call("PSUBSCRIBE", "[n" + i + "]*")).contains("subscribe");
+    }
+    assertThat(client.publish("news", "x".repeat(600_000))).isPositive();
+    for (RawSocket subscriber : subscribers) {
+      subscriber.close();
+    }
+  }
+
   private List<Object> setAll(String prefix, int count, int size) {
     try (Jedis writer = new Jedis("127.0.0.1", port, (int) TIMEOUT.toMillis())) {
       Transaction transaction = writer.multi();

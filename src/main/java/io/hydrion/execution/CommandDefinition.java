@@ -5,7 +5,8 @@ import io.hydrion.protocol.spec.CommandSpec;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.function.ToLongFunction;
+import java.util.function.IntToLongFunction;
+import java.util.function.ToLongBiFunction;
 import org.jspecify.annotations.Nullable;
 
 /** A row of the command table: a command and the code that runs it. */
@@ -87,12 +88,12 @@ public final class CommandDefinition {
     }
 
     /**
-     * Declares how many bytes a call allocates for its last key beyond its arguments, so that a
-     * transaction can be admitted for them. The function changes nothing; it may throw a {@link
+     * Declares a {@link CommandSpec.SizePrediction}, so that a transaction can be admitted for a
+     * value that is larger than its arguments. It may throw a {@link
      * io.hydrion.protocol.CommandError}.
      */
-    public Builder allocates(ToLongFunction<Request> bytes) {
-      allocation = call -> bytes.applyAsLong((Request) call);
+    public Builder sizeAfter(ToLongBiFunction<Request, IntToLongFunction> bytes) {
+      sizeAfter = (call, sizeBefore) -> bytes.applyAsLong((Request) call, sizeBefore);
       return this;
     }
 

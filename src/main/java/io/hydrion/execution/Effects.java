@@ -47,6 +47,8 @@ public final class Effects {
   /** The longest record that work is admitted for. The log's format has space for a little more. */
   private static final long RECORD_MAX = ReadBuffers.RECORD_MAX / 16 * 15;
 
+  private static final String NO_ROOM = "there is no memory to log the command's changes.";
+
   private final Journal journal;
   private final JournalAppender appender;
   private final RecordBuffer buffer;
@@ -185,7 +187,7 @@ public final class Effects {
    */
   public void requireRoom(long more) {
     if (!hasRoom(more)) {
-      throw NoMemoryException.forWork("there is no memory to log the command's changes.");
+      throw NoMemoryException.forWork(NO_ROOM);
     }
   }
 

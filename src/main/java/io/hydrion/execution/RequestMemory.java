@@ -9,8 +9,6 @@ import io.hydrion.memory.SlabAllocator;
 import io.hydrion.memory.SlabAllocator.Promise;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.spec.CommandFlags;
-import io.hydrion.store.Entry;
-import io.hydrion.store.Partition;
 import io.hydrion.store.list.ListValue;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
@@ -176,18 +174,6 @@ public final class RequestMemory {
   /** Returns about the most memory that storing a command's arguments takes. */
   static long storedBytes(long bytes, int arguments) {
     return bytes + bytes / 8 + (long) BYTES_PER_ARGUMENT * arguments;
-  }
-
-  /** Returns the memory that the key at an argument has now. It changes nothing. */
-  public long bytesOf(int key) {
-    Entry entry = request.key(key);
-    Partition partition = request.db().partition(entry);
-    return partition.findInMemory(entry) ? partition.bytesOf(entry) : 0;
-  }
-
-  /** Returns what has to be allocated for the string at an argument to have this length. */
-  public long bytesToExtend(int key, long length) {
-    return length > bytesOf(key) ? length : 0;
   }
 
   /**

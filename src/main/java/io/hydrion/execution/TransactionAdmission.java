@@ -1,29 +1,35 @@
 package io.hydrion.execution;
 
-import static io.hydrion.config.Directives.MAXMEMORY;
-
 import io.hydrion.execution.session.DatabaseKey;
 import io.hydrion.execution.session.QueuedCommand;
 import io.hydrion.execution.session.Transaction;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
-import io.hydrion.protocol.spec.Arguments;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.store.Entry;
 import io.hydrion.store.NamedStore;
+import io.hydrion.store.Partition;
+import io.hydrion.store.arena.Arena;
 import io.hydrion.util.ByteKey;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.function.ToLongFunction;
 
 /** Refuses a transaction that may not fit into memory, before any of its commands has run. */
 final class TransactionAdmission {
+  /** The most bytes that a record has beside its key and value. */
+  private static final int HEADER_MAX = 32;
+
   private final Request exec;
 
-  /** What the commands allocate for each key, beyond their arguments. */
-  private final Map<DatabaseKey, Long> byKey = new HashMap<>();
+  /** The predicted sizes of the values that the commands so far have written. */
+  private final Map<DatabaseKey, Long> sizes = new HashMap<>();
+
+  // What those values have grown by beyond the commands' arguments: in the end, and at most.
+  private long grown;
+  private long peak;
 
   /** What the commands that maxmemory limits add to each database. */
   private final Map<Integer, Long> byDatabase = new HashMap<>();
@@ -43,14 +49,18 @@ final class TransactionAdmission {
     for (QueuedCommand command : transaction.commands()) {
       if (command.command().mayGrow()) {
         stored += storedBytes(command);
-        needsKeys |= command.command().allocation() != null;
+        needsKeys |= command.command().sizeAfter() != null;
       }
     }
     if (stored == 0) {
       return;
     }
     try {
-      stored += needsKeys ? new TransactionAdmission(exec).examine(transaction) : 0;
+      if (exec.isReplaying()) {
+        stored = 0; // the primary has stored it, so a pessimistic estimate must not refuse it
+      } else if (needsKeys) {
+        stored += new TransactionAdmission(exec).examine(transaction);
+      }
       exec.memory().admitTransaction(stored, transaction.memory());
     } catch (NoMemoryException e) {
       throw exec.isReplaying() ? e : new CommandError(Errors.execAborted(Errors.of(e)));
@@ -76,36 +86,75 @@ final class TransactionAdmission {
           database = Transactions.selected(request, database);
         } else if (command.command().has(CommandFlags.DENYOOM)) {
           byDatabase.merge(database, storedBytes(command), Long::sum);
-          addAllocation(request, database);
+          request.db().select(database);
+          predict(request);
         }
       }
     } finally {
       exec.worker().endNested();
     }
-    byKey.forEach((key, bytes) -> byDatabase.merge(key.database(), bytes, Long::sum));
     byDatabase.forEach(this::checkStore);
-    // A cache evicts other keys between the commands.
-    boolean evicts = exec.settings().get(MAXMEMORY) != 0 && exec.keyspace().hasEvictable(database);
-    return byKey.values().stream().reduce(0L, evicts ? Math::max : Long::sum);
+    return peak;
   }
 
-  private void addAllocation(Request request, int database) {
-    CommandSpec command = request.command();
-    ToLongFunction<Arguments> allocation = command.allocation();
-    if (allocation != null) {
-      request.db().select(database);
-      DatabaseKey key = new DatabaseKey(database, new ByteKey(request.copy(command.lastKey())));
-      try {
-        byKey.merge(key, allocation.applyAsLong(request), Math::max);
-      } catch (CommandError e) {
-        // The command will fail in the same way.
+  private void predict(Request request) {
+    CommandSpec.SizePrediction prediction = request.command().sizeAfter();
+    if (prediction == null) {
+      if (request.command().hasOneKey()) {
+        sizes.put(name(request, 1), sizeOf(request, 1) + request.byteCount());
       }
+      return;
     }
+    try {
+      long after = prediction.bytes(request, key -> sizeOf(request, key));
+      request.keys(
+          (key, flags) -> {
+            if (!flags.startsWith("RO")) {
+              resize(request, key, after, flags.startsWith("OW"));
+            }
+          });
+    } catch (CommandError e) {
+      // The command will fail in the same way.
+    }
+  }
+
+  /** Counts a value's new block, which exists beside its old one for a moment. */
+  private void resize(Request request, int key, long after, boolean isOverwritten) {
+    long before = sizeOf(request, key);
+    long name = request.length(key);
+    long block = blockBytes(name + HEADER_MAX + after);
+    if (isOverwritten || block > blockBytes(name + before)) {
+      peak = Math.max(peak, grown + block);
+      grown += after - before;
+      byDatabase.merge(request.db().index(), after - before, Long::sum);
+    }
+    sizes.put(name(request, key), after);
+  }
+
+  private static long blockBytes(long bytes) {
+    return bytes < Arena.BLOCK_MAX ? Arena.blockBytes((int) bytes) : bytes;
+  }
+
+  private long sizeOf(Request request, int key) {
+    Long predicted = sizes.get(name(request, key));
+    if (predicted != null) {
+      return predicted;
+    }
+    Entry entry = request.key(key);
+    Partition partition = request.db().partition(entry);
+    if (!partition.findInMemory(entry)) {
+      return 0;
+    }
+    return entry.isString() ? entry.valueLength() : partition.bytesOf(entry);
+  }
+
+  private static DatabaseKey name(Request request, int key) {
+    return new DatabaseKey(request.db().index(), new ByteKey(request.copy(key)));
   }
 
   private void checkStore(int database, long bytes) {
     NamedStore store = exec.keyspace().stores().of(database);
-    if (store != null && !exec.isReplaying() && store.isOverrunBy(bytes)) {
+    if (store != null && store.isOverrunBy(bytes)) {
       store.count(NamedStore.Count.REJECTED_WRITES);
       throw new CommandError(Errors.execAborted(store.tooLarge()));
     }

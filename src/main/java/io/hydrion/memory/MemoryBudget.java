@@ -60,7 +60,7 @@ public final class MemoryBudget implements AutoCloseable {
     DATABASES(Kind.WORK),
     /** RESP connections and their buffers. */
     CLIENTS(Kind.WORK),
-    /** The places of messages in the queues of their receivers. */
+    /** Messages that their receivers' threads have yet to write. */
     MESSAGES(Kind.WORK),
     /** The keys that clients have cached, and invalidations that wait to be sent. */
     TRACKING(Kind.WORK),
@@ -403,7 +403,7 @@ public final class MemoryBudget implements AutoCloseable {
    * no memory during loading.
    */
   public void setLoading(boolean value) {
-    loadMargin = value ? total / 32 : 0;
+    loadMargin = value ? 3 * reserveBytes() + SlabAllocator.HEADROOM : 0;
   }
 
   private long restoreMargin() {

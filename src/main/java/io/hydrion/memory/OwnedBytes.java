@@ -9,11 +9,16 @@ import org.jspecify.annotations.Nullable;
  * reference-counted.
  */
 public final class OwnedBytes {
+  /** The heap for this object and its array's header. */
+  private static final int OVERHEAD = 40;
+
   private final byte[] array;
   private final int length;
 
   /** The reference count, or null if the array is not pooled. */
   private final @Nullable AtomicInteger owners;
+
+  private int shareBytes;
 
   /**
    * Makes the caller the only owner.
@@ -37,6 +42,17 @@ public final class OwnedBytes {
 
   public int length() {
     return length;
+  }
+
+  /** Divides the memory among the receivers of a message. Call this before any of them gets it. */
+  public void shareAmong(int receivers) {
+    long bytes = OVERHEAD + array.length + SlabAllocator.paddingOnHeap(array.length);
+    shareBytes = (int) Math.min(Integer.MAX_VALUE, bytes / Math.max(1, receivers));
+  }
+
+  /** What one receiver of a message accounts for; 0 for other bytes. */
+  public int shareBytes() {
+    return shareBytes;
   }
 
   public boolean isPooled() {

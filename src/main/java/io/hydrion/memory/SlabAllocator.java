@@ -45,7 +45,7 @@ public final class SlabAllocator {
   public static final int SMALL_MAX = 256 << 10;
 
   /** The allocator counts as full when fewer than this many bytes are free for small work. */
-  private static final int HEADROOM = 2 << 20;
+  static final int HEADROOM = 2 << 20;
 
   /**
    * The G1 region size, computed as G1 does. An array of half a region or more occupies whole
@@ -321,8 +321,13 @@ public final class SlabAllocator {
   }
 
   private long paddingOf(int length) {
+    return pages != null ? 0 : paddingOnHeap(length);
+  }
+
+  /** The bytes that an array of this length wastes at the end of its last G1 region. */
+  static long paddingOnHeap(int length) {
     long withHeader = (long) length + ARRAY_HEADER;
-    return pages != null || withHeader <= REGION_BYTES / 2 ? 0 : -withHeader & REGION_BYTES - 1;
+    return withHeader <= REGION_BYTES / 2 ? 0 : -withHeader & REGION_BYTES - 1;
   }
 
   private int takenBy(int length) {

@@ -65,6 +65,9 @@ class WholeWritesTest {
         "INCR a; SETRANGE l 1500000 x; SETRANGE m 1500000 x; SETRANGE n 1500000 x; INCR b",
         "INCR a; SELECT 1; SETBIT k 24000000 1; SELECT 0; INCR b",
         "INCR a; BITFIELD l SET u8 24000000 1; INCR b",
+        "INCR a; SETRANGE l 900000 x; COPY l m; COPY l n; BITOP OR o l m; INCR b",
+        "INCR a; SETRANGE l 1800000 x; SETRANGE l 2600000 x; INCR b",
+        "INCR a; SETRANGE k 2620000 x; APPEND k @@@; INCR b",
         "INCR a; COPY k l; COPY k m; COPY k n; INCR b"
       })
   void transaction_appliesWholeOrNotAtAll(String script) {

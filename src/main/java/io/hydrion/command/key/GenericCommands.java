@@ -44,7 +44,7 @@ public final class GenericCommands {
               .complexity("O(N), N = elements of the value; O(1) for a string")
               .summary("Copies a value to another key.")
               .event("copy_to")
-              .allocates(call -> call.memory().bytesOf(1))
+              .sizeAfter((call, size) -> size.applyAsLong(1))
               .run(GenericCommands::copy),
           row("DEL", -2, "generic", "1.0.0", WRITE, "key [key ...]")
               .keys(1, -1, 1, "RM DELETE")

@@ -130,13 +130,18 @@ public final class StreamPendingCommands {
     claim.idsOnly = idsOnly;
     request.propagation().logOnlyNamed(); // propagate the individual claims instead of XAUTOCLAIM
     claim.begin();
-    autoClaim(out, claim, group, id, count);
+    autoClaim(request, out, claim, group, id, count);
     claim.propagateRest();
     stream.rehome();
   }
 
   private static void autoClaim(
-      RespWriter out, StreamClaim claim, ConsumerGroup group, StreamId next, long most) {
+      Request request,
+      RespWriter out,
+      StreamClaim claim,
+      ConsumerGroup group,
+      StreamId next,
+      long most) {
     LongArrayList gone = new LongArrayList();
     LongArrayList claimed = new LongArrayList();
     long attempts = most * ATTEMPTS_PER_CLAIM;
@@ -158,6 +163,9 @@ public final class StreamPendingCommands {
         count--;
       }
       more = next.increment();
+      if (!request.worker().effects().hasRoom(2L * request.byteCount())) {
+        break; // the returned cursor lets the client continue here
+      }
     }
     boolean isEnd = !more || !group.firstPending(next.ms, next.seq);
     out.array(3);

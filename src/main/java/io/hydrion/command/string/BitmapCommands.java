@@ -24,6 +24,7 @@ import io.hydrion.util.algorithm.Bits;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** Bitmaps: strings as arrays of bits, starting with the highest bit of the first byte. */
@@ -50,7 +51,7 @@ public final class BitmapCommands {
               .complexity("O(1) per operation")
               .summary("Reads and changes integers of any bit width in a string.")
               .event("setbit")
-              .allocates(BitmapCommands::fieldBytes)
+              .sizeAfter((call, size) -> Math.max(size.applyAsLong(1), lastField(call) / 8))
               .run(BitmapCommands::bitfield),
           row("BITFIELD_RO", -2, "bitmap", "6.0.0", READONLY | FAST)
               .syntax("key [GET encoding offset [GET encoding offset ...]]")
@@ -68,6 +69,8 @@ public final class BitmapCommands {
               .summary("Applies a bitwise operation to strings and stores the result.")
               .history("8.2.0", "operations DIFF, DIFF1, ANDOR and ONE")
               .event("set")
+              .sizeAfter(
+                  (call, size) -> IntStream.range(3, call.argc()).mapToLong(size).max().orElse(0))
               .run(BitmapCommands::bitop),
           row("BITPOS", -3, "bitmap", "2.8.7", READONLY)
               .syntax("key bit index=[start end_index=[end [BYTE | BIT]^7.0.0]]")
@@ -85,7 +88,7 @@ public final class BitmapCommands {
               .keys(1, 1, 1, "RW ACCESS UPDATE")
               .complexity("O(1)")
               .summary("Sets or clears the bit at an offset and returns its old value.")
-              .allocates(call -> call.memory().bytesToExtend(1, bitOffset(call, 2, 0) / 8))
+              .sizeAfter((call, size) -> Math.max(size.applyAsLong(1), bitOffset(call, 2, 0) / 8))
               .run(BitmapCommands::setbit));
 
   private static final String BAD_OFFSET = "ERR bit offset is not an integer or out of range";
@@ -238,14 +241,14 @@ public final class BitmapCommands {
     return request.is(i, "incrby") && rest >= 3 ? Kind.INCREMENT : null;
   }
 
-  private static long fieldBytes(Request request) {
+  private static long lastField(Request request) {
     long last = 0;
     for (int i = 2; i + 3 < request.argc(); i++) {
       if (request.is(i, "set") || request.is(i, "incrby")) {
         last = Math.max(last, parseOperation(request, i, Kind.SET, Overflow.WRAP).offset());
       }
     }
-    return request.memory().bytesToExtend(1, last / 8);
+    return last;
   }
 
   private static FieldOperation parseOperation(

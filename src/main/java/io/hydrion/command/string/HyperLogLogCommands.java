@@ -18,6 +18,7 @@ import io.hydrion.util.algorithm.hll.SparseRegisters;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** HyperLogLogs: strings that estimate the number of distinct elements added to them. */
@@ -49,6 +50,11 @@ public final class HyperLogLogCommands {
               .complexity("O(N), N = keys")
               .summary("Merges HyperLogLogs and stores the result.")
               .event("pfadd")
+              .sizeAfter(
+                  (call, size) ->
+                      Math.min(
+                          HyperLogLog.DENSE_LENGTH,
+                          IntStream.range(1, call.argc()).mapToLong(size).sum()))
               .run(HyperLogLogCommands::pfmerge),
           row("PFSELFTEST", 1, "hyperloglog", "2.8.9", ADMIN)
               .complexity("depends on the size of the test")

@@ -35,6 +35,7 @@ public final class StringCommands {
               .keys(1, 1, 1, "RW INSERT")
               .complexity("O(1) amortized")
               .summary("Appends bytes to a string.")
+              .sizeAfter((call, size) -> size.applyAsLong(1) + call.length(2))
               .run(StringCommands::append),
           row("DECR", 2, "string", "1.0.0", WRITE | DENYOOM | FAST, "key")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
@@ -191,7 +192,7 @@ public final class StringCommands {
               .keys(1, 1, 1, "RW UPDATE")
               .complexity("O(1) for short values, else O(M), M = bytes written")
               .summary("Overwrites part of a string, starting at an offset.")
-              .allocates(StringCommands::rangeBytes)
+              .sizeAfter((call, size) -> Math.max(size.applyAsLong(1), rangeEnd(call)))
               .run(StringCommands::setrange),
           row("STRLEN", 2, "string", "2.2.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO")
@@ -558,12 +559,10 @@ public final class StringCommands {
     }
   }
 
-  private static long rangeBytes(Request request) {
+  private static long rangeEnd(Request request) {
     long offset = request.integer(2);
     int n = request.length(3);
-    return n == 0 || offset < 0 || MemoryCheck.isTooLong(request, offset, n)
-        ? 0
-        : request.memory().bytesToExtend(1, offset + n);
+    return n == 0 || offset < 0 || MemoryCheck.isTooLong(request, offset, n) ? 0 : offset + n;
   }
 
   private static void setrange(Request request, RespWriter out) {

@@ -10,6 +10,7 @@ import io.hydrion.util.ByteKey;
 import io.hydrion.util.text.Glob;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -274,14 +275,19 @@ public final class PubSub {
    */
   public void publishAll(
       MessageSender messenger, Kind kind, byte[] channel, List<ByteBuffer> messages) {
-    List<Map<Session, Subscription>> audiences = audiences(kind, channel);
-    // A client with two subscriptions gets both forms of one message before the next message.
-    if (audiences.size() == 1
-        && audiences.getFirst().keySet().stream().allMatch(to -> to.output().takesPushes())) {
+    if (messages.size() == 1 || mayJoin(audiences(kind, channel))) {
       publish(messenger, kind, channel, messages, to -> !to.isSentinel());
-    } else if (!audiences.isEmpty()) {
+    } else {
       messages.forEach(message -> publish(messenger, kind, channel, message));
     }
+  }
+
+  /** A client with two subscriptions gets both forms of one message before the next message. */
+  private static boolean mayJoin(List<Map<Session, Subscription>> audiences) {
+    Set<Session> seen = new HashSet<>();
+    return audiences.stream()
+        .flatMap(audience -> audience.keySet().stream())
+        .allMatch(to -> to.output().takesPushes() && seen.add(to));
   }
 
   /** Returns the subscribers of a channel, and those of each pattern that matches it. */
@@ -411,6 +417,7 @@ public final class PubSub {
     if (to == null) {
       return 0;
     }
+    message.receivers = to.size();
     int receivers = 0;
     for (Map.Entry<Session, Subscription> entry : to.entrySet()) {
       Session session = entry.getKey();
@@ -441,6 +448,7 @@ public final class PubSub {
     private final byte[] channel;
     private final List<ByteBuffer> messages;
     private long payloadBytes;
+    private int receivers = 1;
     private final @Nullable OwnedBytes[] forms = new OwnedBytes[4];
 
     Encoded(Kind kind, byte @Nullable [] pattern, byte[] channel, List<ByteBuffer> messages) {
@@ -480,6 +488,7 @@ public final class PubSub {
           bytes = OwnedBytes.wrap(out.toBytes());
           out.finish().release();
         }
+        bytes.shareAmong(receivers);
         forms[form] = bytes;
       }
       return bytes;

@@ -190,15 +190,15 @@ public final class ClientMemory {
     return unfreed.get() > 0 && work.excess() > 0;
   }
 
-  /** Counts more or fewer bytes for the places of messages in their receivers' queues. */
+  /** Counts more or fewer bytes for the messages in their receivers' queues. */
   public void countQueuedMessages(long delta) {
     queuedMessages.add(delta);
   }
 
   /**
-   * Closes a client whose queue of messages has grown, if such queues have used up the memory. One
-   * command can fill all of them before any receiver's thread runs, so closing the largest clients
-   * would free nothing in time.
+   * Closes a client whose queue of messages is about to grow, if such queues have used up the
+   * memory. One command can fill all of them before any receiver's thread runs, so closing the
+   * largest clients would free nothing in time.
    */
   public void closeIfFlooded(Session receiver) {
     if (queuedMessages.bytes() > share() && work.excess() > 0) {

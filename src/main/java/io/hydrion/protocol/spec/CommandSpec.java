@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.function.IntToLongFunction;
 import java.util.function.Predicate;
-import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,7 +29,7 @@ public final class CommandSpec {
   private final @Nullable KeyFinder keyFinder;
   private final @Nullable FlagFinder flagFinder;
   private final Predicate<Arguments> ignoresValues;
-  private final @Nullable ToLongFunction<Arguments> allocation;
+  private final @Nullable SizePrediction sizeAfter;
   private final ScatterPolicy scatter;
   private final ChannelAccess channels;
   private final @Nullable DatabaseSpec databases;
@@ -60,6 +60,15 @@ public final class CommandSpec {
   private final boolean mayGrow;
   private int id = -1;
 
+  /** Predicts the size of the value that a call writes. It changes nothing. */
+  @FunctionalInterface
+  public interface SizePrediction {
+    /**
+     * @param sizeBefore gives the bytes of the value whose key is at an argument index
+     */
+    long bytes(Arguments call, IntToLongFunction sizeBefore);
+  }
+
   /** A version in which a command's behaviour changed, and how. */
   public record Change(String version, String what) {}
 
@@ -75,7 +84,7 @@ public final class CommandSpec {
     keyFinder = b.keyFinder;
     flagFinder = b.flagFinder;
     ignoresValues = b.ignoresValues;
-    allocation = b.allocation;
+    sizeAfter = b.sizeAfter;
     scatter = b.scatter;
     channels = b.channels;
     databases = b.databases;
@@ -328,12 +337,9 @@ public final class CommandSpec {
     return mayGrow;
   }
 
-  /**
-   * Returns how to find the bytes that a call allocates beyond its arguments; null if there are
-   * none, or if only running it can tell.
-   */
-  public @Nullable ToLongFunction<Arguments> allocation() {
-    return allocation;
+  /** Returns null if a call stores only its arguments, or if only running it can tell. */
+  public @Nullable SizePrediction sizeAfter() {
+    return sizeAfter;
   }
 
   public ScatterPolicy scatter() {
@@ -523,7 +529,7 @@ public final class CommandSpec {
     private @Nullable KeyFinder keyFinder;
     private @Nullable FlagFinder flagFinder;
     private Predicate<Arguments> ignoresValues = arguments -> false;
-    protected @Nullable ToLongFunction<Arguments> allocation;
+    protected @Nullable SizePrediction sizeAfter;
     private ScatterPolicy scatter = ScatterPolicy.NONE;
     private ChannelAccess channels = ChannelAccess.NONE;
     private @Nullable DatabaseSpec databases;

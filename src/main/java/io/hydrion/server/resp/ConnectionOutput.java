@@ -776,6 +776,9 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   }
 
   private void send(Message message) {
+    if (messages.wouldGrow(message)) {
+      backend.context().clientMemory().closeIfFlooded(session);
+    }
     if (session.isCutOff()) {
       message.bytes().release();
       return;
@@ -783,9 +786,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     if (!hasHadMessages) {
       hasHadMessages = true;
     }
-    if (messages.add(message)) {
-      backend.context().clientMemory().closeIfFlooded(session);
-    }
+    messages.add(message);
     scheduleMessages();
   }
 

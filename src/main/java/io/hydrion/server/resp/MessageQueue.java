@@ -7,7 +7,6 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import java.util.Deque;
 import java.util.concurrent.ConcurrentLinkedDeque;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -26,11 +25,11 @@ final class MessageQueue {
    */
   private static final int WAITING_MAX = 256;
 
-  /** The places in the queue are counted as client memory in steps of this many. */
-  private static final int PLACES_PER_STEP = 32;
+  /** The heap that a message's place in the queue takes. */
+  private static final int PLACE_BYTES = 56;
 
-  /** The heap that a step's messages and their nodes take, without their content. */
-  private static final int STEP_BYTES = PLACES_PER_STEP * 56;
+  /** The queue reports its memory in steps of this many bytes. */
+  private static final int STEP_BYTES = 2048;
 
   /**
    * A queued message, with a check of whether it is still wanted at sending time, and what it waits
@@ -41,7 +40,7 @@ final class MessageQueue {
 
   private final Deque<Message> messages = new ConcurrentLinkedDeque<>();
   private final AtomicLong bytes = new AtomicLong();
-  private final AtomicInteger size = new AtomicInteger();
+  private final AtomicLong heapBytes = new AtomicLong();
   private final ClientMemory memory;
   private int offset;
   private volatile boolean hasHadShared;
@@ -50,14 +49,21 @@ final class MessageQueue {
     this.memory = memory;
   }
 
-  /** Adds a message, and returns whether the queue now counts for more memory. */
-  boolean add(Message message) {
-    boolean hasGrown = count(message);
+  /** Whether the queue would report more memory with this message. */
+  boolean wouldGrow(Message message) {
+    return heapBytes.get() % STEP_BYTES + heapOf(message.bytes) >= STEP_BYTES;
+  }
+
+  private static long heapOf(OwnedBytes content) {
+    return PLACE_BYTES + (long) content.shareBytes();
+  }
+
+  void add(Message message) {
+    count(message);
     messages.add(message);
     if (message.bytes.owners() > 1) {
       hasHadShared = true;
     }
-    return hasGrown;
   }
 
   /** Adds a message ahead of all others. The event loop must not be taking messages meanwhile. */
@@ -67,13 +73,17 @@ final class MessageQueue {
   }
 
   /** Counts a message before it is queued, so that the totals are never too low. */
-  private boolean count(Message message) {
+  private void count(Message message) {
     bytes.addAndGet(message.bytes.length());
-    boolean isStep = size.incrementAndGet() % PLACES_PER_STEP == 0;
-    if (isStep) {
-      memory.countQueuedMessages(STEP_BYTES);
+    charge(heapOf(message.bytes));
+  }
+
+  private void charge(long delta) {
+    long after = heapBytes.addAndGet(delta);
+    long steps = after / STEP_BYTES - (after - delta) / STEP_BYTES;
+    if (steps != 0) {
+      memory.countQueuedMessages(steps * STEP_BYTES);
     }
-    return isStep;
   }
 
   @Nullable Message peek() {
@@ -84,9 +94,7 @@ final class MessageQueue {
   OwnedBytes remove() {
     OwnedBytes first = messages.remove().bytes;
     bytes.addAndGet(-first.length());
-    if (size.getAndDecrement() % PLACES_PER_STEP == 0) {
-      memory.countQueuedMessages(-STEP_BYTES);
-    }
+    charge(-heapOf(first));
     offset = 0;
     return first;
   }
@@ -115,11 +123,11 @@ final class MessageQueue {
    * writable.
    */
   boolean isLong() {
-    return size() > WAITING_MAX;
+    return messages.stream().skip(WAITING_MAX).findAny().isPresent();
   }
 
   int size() {
-    return size.get();
+    return messages.size();
   }
 
   /** The total length of the queued messages, including chunks already taken from the first one. */

@@ -100,9 +100,10 @@ final class MessageStream implements LocalConnection.User {
 
   @Override
   public void send(byte[] messages) {
+    ClientMemory memory = gateway.backend().context().clientMemory();
+    memory.closeIfFlooded(session.session());
     if (!session.session().isCutOff()) {
       unsentBytes.addAndGet(messages.length);
-      ClientMemory memory = gateway.backend().context().clientMemory();
       long queuedBytes = TASK_BYTES + messages.length;
       memory.countQueuedMessages(queuedBytes);
       connection.executeLater(
@@ -110,7 +111,6 @@ final class MessageStream implements LocalConnection.User {
             memory.countQueuedMessages(-queuedBytes);
             write(messages);
           });
-      memory.closeIfFlooded(session.session());
     }
   }
 
