@@ -75,6 +75,11 @@ public final class RdbSaver implements AutoCloseable {
   private volatile long triedSeconds;
   private long dirtyAtMoment;
 
+  /**
+   * Whether the server was {@linkplain #isSettled shutting down} when the latest snapshot began.
+   */
+  private boolean wasSettledAtMoment;
+
   /** Held while the RDB file is replaced, so that an older snapshot never replaces a newer one. */
   private final Object installation = new Object();
 
@@ -348,11 +353,17 @@ public final class RdbSaver implements AutoCloseable {
     return snapshots.begin(
         () -> {
           dirtyAtMoment = dirty();
+          wasSettledAtMoment = settled;
           isSuperseded = false;
         });
   }
 
   private boolean finish(Snapshot snapshot) {
+    if (wasSettledAtMoment) {
+      LOG.warn("Not saving the DB, because the server is shutting down");
+      snapshot.drop();
+      return false;
+    }
     Path temporary = temporaryFile("");
     try {
       snapshots.write(snapshot, temporary, false);
@@ -543,8 +554,8 @@ public final class RdbSaver implements AutoCloseable {
   }
 
   /**
-   * Whether the server is shutting down. No snapshot may begin by itself then, because it could
-   * contain half of the writes of a script that the shutdown has killed.
+   * Whether the server is shutting down. No snapshot may begin then, because it could contain half
+   * of the writes of a script that the shutdown has killed.
    */
   boolean isSettled() {
     return settled;

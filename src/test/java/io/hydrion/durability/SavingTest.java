@@ -9,6 +9,8 @@ import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.TestServers;
 import io.hydrion.config.Config;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.session.Session;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.rdb.RdbWriter;
 import io.hydrion.testing.Integration;
@@ -182,6 +184,29 @@ class SavingTest {
       assertThat(run(client, "DEBUG", "RELOAD", "NOFLUSH", "MERGE")).isEqualTo("OK");
       assertThat(run(client, "DEBUG", "RELOAD", "MERGE")).isEqualTo("OK");
       assertThat(run(client, "DBSIZE")).isEqualTo("3");
+    }
+  }
+
+  @Test
+  @Integration
+  void reload_behindAScriptThatShutdownKills_savesNothing() throws IOException {
+    disk.gate.release(10);
+    try (Hydrion server = start("busy-reply-threshold", "2000");
+        RawSocket script = new RawSocket(server.port());
+        RawSocket reload = new RawSocket(server.port());
+        RawSocket admin = new RawSocket(server.port())) {
+      admin.call("SET", "key", "whole");
+      admin.call("SAVE");
+      ServerContext context = TestServers.backend(server).context();
+      script.send("EVAL", "redis.call('set', 'key', 'half') while true do end", "0");
+      await().until(() -> context.telemetry().counters().totals().dirty() > 1);
+      reload.send("DEBUG", "RELOAD");
+      await()
+          .until(() -> context.sessions().all().stream().filter(Session::isSuspended).count() == 2);
+      assertThat(admin.call("SHUTDOWN", "NOSAVE")).isEqualTo(RawSocket.CLOSED);
+    }
+    try (Hydrion server = start()) {
+      assertThat(run(server.client(), "GET", "key")).isEqualTo("whole");
     }
   }
 
