@@ -1,7 +1,6 @@
 package io.hydrion.module.table.service;
 
 import io.hydrion.execution.Request;
-import io.hydrion.execution.query.QueryRunner;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Rows;
@@ -86,7 +85,6 @@ final class CacheTables {
     tables.await(
         request,
         query,
-        QueryRunner.Mode.PARALLEL,
         () -> old == null ? intoNewTable(source, query) : into(old, replaces, source, query),
         (again, to, loaded) -> {
           if (old == null && loaded.rows() == 0 && source.hasFields()) {

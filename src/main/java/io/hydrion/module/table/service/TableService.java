@@ -76,22 +76,13 @@ public final class TableService implements AutoCloseable {
 
   /**
    * Suspends the client while a background task runs, and then completes the command with the
-   * task's result.
+   * task's result. A write completes even if its client leaves.
    */
   <T> void await(Request request, Query query, Supplier<T> task, QueryRunner.Finish<T> finish) {
-    // MOVABLEKEYS identifies the query commands. A query with INTO writes, but is scheduled like
-    // any other query because it may run just as long.
-    boolean isChange =
-        request.hasFlag(CommandFlags.WRITE) && !request.hasFlag(CommandFlags.MOVABLEKEYS);
-    await(request, query, isChange ? Mode.PARALLEL_WRITE : Mode.PARALLEL, task, finish);
-  }
-
-  <T> void await(
-      Request request, Query query, Mode mode, Supplier<T> task, QueryRunner.Finish<T> finish) {
     runner.await(
         request,
         query.budget(),
-        mode,
+        request.hasFlag(CommandFlags.WRITE) ? Mode.PARALLEL_WRITE : Mode.PARALLEL,
         running -> TableAccess.computing(task),
         (again, out, result) -> TableAccess.refusing(() -> finish.run(again, out, result)),
         () -> {});

@@ -4,7 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.HydrionClient;
+import io.hydrion.TestServers;
 import io.hydrion.execution.query.QueryRunner;
+import io.hydrion.execution.session.Departure;
+import io.hydrion.execution.session.Session;
 import io.hydrion.server.http.HttpServerFixture;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.Integration;
@@ -19,6 +22,8 @@ import java.util.concurrent.Callable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests listing and stopping table queries that would otherwise run for years. */
 class RunningQueriesTest extends CommandTest {
@@ -74,11 +79,47 @@ class RunningQueriesTest extends CommandTest {
 
   @Test
   void disconnect_cancelsTheQuery() throws IOException {
-    for (String into : List.of("", " INTO u")) {
-      start("TABLE.QUERY 1 t" + into + ENDLESS).close();
-      awaitQueries(0);
-    }
+    start("TABLE.QUERY 1 t" + ENDLESS).close();
+    awaitQueries(0);
+  }
+
+  /** Starts an endless query that writes, and reports that its client has disconnected. */
+  private Session startWriteAndLeave(boolean isSql) throws IOException {
+    String sql =
+        "INSERT INTO t SELECT count(*) FROM t, t b, t c, t d, t e WHERE t.a + b.a + c.a + d.a + e.a"
+            + " > 0";
+    sockets.add(new RawSocket(server.port()));
+    sockets
+        .getLast()
+        .send(
+            isSql
+                ? new String[] {"TABLE.SQL", "1", "t", sql, "TIMEOUT", "3600000"}
+                : ("TABLE.QUERY 1 t INTO u" + ENDLESS).split(" "));
+    awaitQueries(1);
+    Session session =
+        TestServers.backend(server).context().sessions().all().stream()
+            .filter(Session::isSuspended)
+            .findAny()
+            .orElseThrow();
+    session.leave(Departure.DISCONNECT);
+    return session;
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void write_outlivesItsClient_untilItsTimeout(boolean isSql) throws IOException {
+    startWriteAndLeave(isSql);
+    clock.advanceMillis(3_600_001);
+    assertThat(sockets.getLast().reply(WAIT_MILLIS)).startsWith("-TIMEOUT ");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void write_endsOnClientKill(boolean isSql) throws IOException {
+    check(1L, "CLIENT", "KILL", "ID", "" + startWriteAndLeave(isSql).id());
+    awaitQueries(0);
     check(0L, "EXISTS", "u");
+    assertThat(run("TABLE.INFO", "t")).asString().contains("rows, 2000");
   }
 
   @Test
