@@ -17,12 +17,14 @@ import io.hydrion.testing.WaitingCaller.Port;
 import io.hydrion.testing.WaitingCaller.Way;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 
 /**
@@ -84,6 +86,24 @@ class ForwardedWaitMatrixTest extends TwoNodes {
     assertThat(call(second, "EXISTS {a}todo")).isEqualTo(reason == Reason.LOCK ? "1" : "0");
     boolean goesOn = reason == Reason.LOCK || (reason == Reason.BLOCKED && way == Way.INTERRUPT);
     assertThat(call(second, "EXISTS {a}later")).isEqualTo(goesOn ? "1" : "0");
+  }
+
+  @Test
+  void longPipeline_toAPausedNode_isDroppedWhenItsClientLeaves() throws IOException {
+    Runnable release = obstruct(Reason.PAUSE);
+    String[][] commands = new String[12_000][];
+    Arrays.fill(commands, new String[] {"INCR", "{a}todo"});
+    try (WaitingCaller caller =
+        new WaitingCaller(first, TestServers.proxyPort(first), Port.RESP, commands)) {
+      await().until(() -> sessions(first).anyMatch(Session::isSuspended));
+      await().until(() -> sessions(second).anyMatch(each -> each.awaits(Reason.PAUSE)));
+      caller.leave(Way.CLOSE, () -> {});
+      await().until(() -> sessions(first).noneMatch(Session::isSuspended));
+      await().until(() -> sessions(second).noneMatch(Session::isSuspended));
+    } finally {
+      release.run();
+    }
+    assertThat(call(second, "EXISTS {a}todo")).isEqualTo("0");
   }
 
   /** Makes writes on the second node wait, and returns what ends that. It may be run twice. */

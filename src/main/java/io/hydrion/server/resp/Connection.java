@@ -61,6 +61,12 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
   /** The input of one paused client may take one of this many parts of work-memory. */
   private static final int PAUSED_PARTS = 16;
 
+  /**
+   * After this time, a wait for other nodes may be due to a pause there. Shorter ones are the
+   * ordinary back-pressure on a pipeline.
+   */
+  private static final long OVERDUE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
   private final Backend backend;
   private LoopContext loop;
   private final Channel channel;
@@ -82,6 +88,12 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
 
   /** Whether reading is suspended until the connection has moved to another event loop. */
   private boolean isMoving;
+
+  /** The latest wait for other nodes during which reading has paused. */
+  private @Nullable ClientWait timedWait;
+
+  /** Whether {@link #timedWait} has lasted for {@link #OVERDUE_NANOS}. */
+  private boolean isOverdue;
 
   /** How many bytes the client has sent since its connection began to close. */
   private long discardedBytes;
@@ -454,8 +466,31 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
    */
   void updateReading() {
     if (!hasEndedInput(channel)) {
-      boolean isPaused = isHeldUp() || hasEnoughInput();
+      boolean hasEnough = hasEnoughInput();
+      if (hasEnough) {
+        timeWaitForNodes();
+      }
+      boolean isPaused = isHeldUp() || hasEnough;
       channel.config().setAutoRead(!isMoving && (!isPaused || session.isClosing()));
+    }
+  }
+
+  /** Lets reading go on once the client's wait for other nodes, if it has one, is overdue. */
+  private void timeWaitForNodes() {
+    ClientWait wait = session.currentWait();
+    if (wait != timedWait
+        && (session.awaits(ClientWait.Reason.CLUSTER)
+            || session.awaits(ClientWait.Reason.FORWARDED))) {
+      timedWait = wait;
+      isOverdue = false;
+      output.schedule(
+          () -> {
+            if (session.currentWait() == wait) {
+              isOverdue = true;
+              updateReading();
+            }
+          },
+          OVERDUE_NANOS);
     }
   }
 
@@ -468,7 +503,8 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
   /**
    * Whether reading pauses until the client's wait ends. A departure arrives behind all input, so
    * reading goes on where one would end the wait: always for a blocked client, which would
-   * otherwise take an element, and for a paused one until it holds its share of work-memory.
+   * otherwise take an element, and for a paused one until it holds its share of work-memory. A
+   * client whose wait for other nodes is overdue counts as paused.
    */
   private boolean hasEnoughInput() {
     if (session.isRunnable() || input.length() <= SUSPENDED_MAX) {
@@ -476,7 +512,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
     }
     ClientWait wait = session.currentWait();
     return wait == null
-        || !wait.endsOnDeparture()
+        || !(wait.endsOnDeparture() || (wait == timedWait && isOverdue))
         || (wait.reason() != ClientWait.Reason.BLOCKED
             && input.length() > backend.context().budget().work().limit() / PAUSED_PARTS);
   }
