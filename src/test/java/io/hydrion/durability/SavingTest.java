@@ -9,10 +9,11 @@ import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.TestServers;
 import io.hydrion.config.Config;
-import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.session.Session;
+import io.hydrion.engine.Engine;
+import io.hydrion.engine.EngineParts;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.rdb.RdbWriter;
+import io.hydrion.store.Keyspace;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.ManualClock;
@@ -29,6 +30,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
@@ -187,26 +189,25 @@ class SavingTest {
     }
   }
 
+  /** The locks may belong to a script that the shutdown kills after half of its writes. */
   @Test
-  @Integration
-  void reload_behindAScriptThatShutdownKills_savesNothing() throws IOException {
+  void reload_thatWaitsForLocksUntilAShutdown_savesNothing() {
     disk.gate.release(10);
-    try (Hydrion server = start("busy-reply-threshold", "2000");
-        RawSocket script = new RawSocket(server.port());
-        RawSocket reload = new RawSocket(server.port());
-        RawSocket admin = new RawSocket(server.port())) {
-      admin.call("SET", "key", "whole");
-      admin.call("SAVE");
-      ServerContext context = TestServers.backend(server).context();
-      script.send("EVAL", "redis.call('set', 'key', 'half') while true do end", "0");
-      await().until(() -> context.telemetry().counters().totals().dirty() > 1);
-      reload.send("DEBUG", "RELOAD");
-      await()
-          .until(() -> context.sessions().all().stream().filter(Session::isSuspended).count() == 2);
-      assertThat(admin.call("SHUTDOWN", "NOSAVE")).isEqualTo(RawSocket.CLOSED);
-    }
     try (Hydrion server = start()) {
-      assertThat(run(server.client(), "GET", "key")).isEqualTo("whole");
+      Engine engine = TestServers.engine(server);
+      RdbSaver saver = EngineParts.rdbSaver(engine);
+      Keyspace keyspace = engine.context().keyspace();
+      CompletableFuture<RdbSaver.Reload> reload;
+      keyspace.locks().lock(keyspace.allShards());
+      try {
+        reload = CompletableFuture.supplyAsync(() -> saver.reload(true, true, false));
+        await().until(EngineParts.snapshots(engine)::isBusy);
+        saver.settle();
+      } finally {
+        keyspace.locks().unlock(keyspace.allShards());
+      }
+      assertThat(reload.join()).isEqualTo(RdbSaver.Reload.NOT_SAVED);
+      assertThat(saver.file()).doesNotExist();
     }
   }
 

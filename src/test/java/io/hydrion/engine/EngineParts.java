@@ -3,6 +3,7 @@ package io.hydrion.engine;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.agent.ClusterAgent.Progress;
 import io.hydrion.cluster.migration.SlotMigrations;
+import io.hydrion.durability.RdbSaver;
 import io.hydrion.durability.SnapshotService;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.eviction.Eviction;
@@ -39,6 +40,10 @@ public final class EngineParts {
 
   public static SnapshotService snapshots(Engine engine) {
     return engine.persistence.snapshots();
+  }
+
+  public static RdbSaver rdbSaver(Engine engine) {
+    return engine.persistence.rdbSaver();
   }
 
   public static @Nullable Cluster cluster(Engine engine) {
