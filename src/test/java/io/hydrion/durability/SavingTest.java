@@ -9,8 +9,11 @@ import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.TestServers;
 import io.hydrion.config.Config;
+import io.hydrion.engine.Engine;
+import io.hydrion.engine.EngineParts;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.rdb.RdbWriter;
+import io.hydrion.store.Keyspace;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.ManualClock;
@@ -27,6 +30,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
@@ -182,6 +186,28 @@ class SavingTest {
       assertThat(run(client, "DEBUG", "RELOAD", "NOFLUSH", "MERGE")).isEqualTo("OK");
       assertThat(run(client, "DEBUG", "RELOAD", "MERGE")).isEqualTo("OK");
       assertThat(run(client, "DBSIZE")).isEqualTo("3");
+    }
+  }
+
+  /** The locks may belong to a script that the shutdown kills after half of its writes. */
+  @Test
+  void reload_thatWaitsForLocksUntilAShutdown_savesNothing() {
+    disk.gate.release(10);
+    try (Hydrion server = start()) {
+      Engine engine = TestServers.engine(server);
+      RdbSaver saver = EngineParts.rdbSaver(engine);
+      Keyspace keyspace = engine.context().keyspace();
+      CompletableFuture<RdbSaver.Reload> reload;
+      keyspace.locks().lock(keyspace.allShards());
+      try {
+        reload = CompletableFuture.supplyAsync(() -> saver.reload(true, true, false));
+        await().until(EngineParts.snapshots(engine)::isBusy);
+        saver.settle();
+      } finally {
+        keyspace.locks().unlock(keyspace.allShards());
+      }
+      assertThat(reload.join()).isEqualTo(RdbSaver.Reload.NOT_SAVED);
+      assertThat(saver.file()).doesNotExist();
     }
   }
 
