@@ -106,6 +106,25 @@ class ForwardedWaitMatrixTest extends TwoNodes {
     assertThat(call(second, "EXISTS {a}todo")).isEqualTo("0");
   }
 
+  @Test
+  void pop_thatNeedNotBlock_repliesToAHalfClosedClient() throws IOException {
+    call(second, "RPUSH {a}jobs early late");
+    String[] pop = {"BLPOP", "{a}jobs", "0"};
+    Runnable release = obstruct(Reason.LOCK);
+    try (WaitingCaller caller =
+        new WaitingCaller(
+            first, TestServers.proxyPort(first), Port.RESP, new String[][] {pop, pop, pop})) {
+      await().until(() -> sessions(second).anyMatch(each -> each.awaits(Reason.LOCK)));
+      caller.leave(Way.HALF_CLOSE, () -> {});
+      await().until(() -> sessions(second).anyMatch(each -> each.isSuspended() && each.hasLeft()));
+      release.run();
+      assertThat(caller.readUntil("late")).contains("early");
+      await().until(() -> sessions(first).noneMatch(Session::isSuspended));
+    } finally {
+      release.run();
+    }
+  }
+
   /** Makes writes on the second node wait, and returns what ends that. It may be run twice. */
   private Runnable obstruct(Reason reason) {
     if (reason != Reason.LOCK) {

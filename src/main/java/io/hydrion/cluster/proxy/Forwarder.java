@@ -235,6 +235,11 @@ public final class Forwarder implements ClusterState.Forwarding {
     this.timers = timers;
   }
 
+  /** Whether the client has a blocking command on another node. */
+  public boolean isBlocked() {
+    return blocked != null;
+  }
+
   /** Whether any write of the client has gone to another node. */
   boolean hasWritten() {
     return hasWritten;
@@ -400,8 +405,8 @@ public final class Forwarder implements ClusterState.Forwarding {
       blocked = call;
       checkPermissions();
     }
-    if (isClosed || (call.kind == Kind.BLOCKING && session.hasLeft())) {
-      abandon(); // a blocking pop must not consume an element for a client that has left
+    if (isClosed || (call.kind == Kind.BLOCKING && session.isClosing())) {
+      abandon(); // a blocking pop must not consume an element for a client that is closed
     }
     link.send(
         call.caller,
@@ -423,6 +428,7 @@ public final class Forwarder implements ClusterState.Forwarding {
             take(pending, reply);
           }
         });
+    tellDeparture();
   }
 
   private static OwnedBytes asking(OwnedBytes commands) {
@@ -685,6 +691,10 @@ public final class Forwarder implements ClusterState.Forwarding {
 
   @Override
   public void tellDeparture() {
+    if (session.departure() != null) {
+      // Without delay, because a blocked command would take the next element.
+      waits.keySet().forEach(ForwardingTransport.Link::endOutput);
+    }
     if (session.departure() != null && !session.isClosing() && !isTelling.getAndSet(true)) {
       timers.after(
           TELL_MILLIS,

@@ -64,6 +64,12 @@ public interface ForwardingTransport {
 
     boolean isClosed();
 
+    /**
+     * Closes the sending side once the earlier commands have been sent. The other node treats that
+     * as its client's departure, and still replies to what it completes.
+     */
+    void endOutput();
+
     void close();
   }
 

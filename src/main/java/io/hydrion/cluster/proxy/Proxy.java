@@ -370,7 +370,11 @@ public final class Proxy {
     int selected = selectedAfter(request);
     boolean isRepeatable = isRepeatable(request);
     if (selected == DatabaseArguments.UNKNOWN) {
-      Consumer<OwnedBytes> then = delivery(request, suspends);
+      // Only the other node knows whether the command has blocked, and so what a departure means.
+      Consumer<OwnedBytes> then =
+          kind == Kind.BLOCKING
+              ? session.suspend(ClientWait.Reason.FORWARDED, forwarder(session)::abandon)::finish
+              : delivery(request, suspends);
       return new Call(
           ForwardedClient.of(session), kind, slot, null, isRepeatable, bytes, count, then);
     }

@@ -7,6 +7,7 @@ import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 import static io.hydrion.config.Directives.SENTINEL_PORT;
 
 import io.hydrion.cluster.ReplicationGroup;
+import io.hydrion.cluster.proxy.Forwarder;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.dispatch.InputBatch;
@@ -507,7 +508,9 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
    * client whose wait for other nodes is overdue counts as paused.
    */
   private boolean hasEnoughInput() {
-    if (session.isRunnable() || input.length() <= SUSPENDED_MAX) {
+    if (session.isRunnable()
+        || input.length() <= SUSPENDED_MAX
+        || (session.cluster().forwarding() instanceof Forwarder to && to.isBlocked())) {
       return false;
     }
     ClientWait wait = session.currentWait();

@@ -551,6 +551,23 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   }
 
   @Override
+  public void endOutput() {
+    accepted.thenRun(
+        () -> {
+          Channel open = channel;
+          if (open != null) {
+            open.eventLoop()
+                .execute(
+                    () -> {
+                      if (!isClosed) {
+                        closeWhenSent(true);
+                      }
+                    });
+          }
+        });
+  }
+
+  @Override
   public void close() {
     Channel open;
     synchronized (lock) {
