@@ -37,7 +37,7 @@ class DeniedCommandsTest {
       Set.of("connection", "pubsub", "scripting", "sentinel", "server", "transactions");
 
   private static final String USE_NO_KEYS =
-      "codec.decode codec.encode himport|discard himport|discardall himport|prepare script|flush";
+      "codec.decode codec.encode himport|discard himport|discardall himport|prepare";
 
   @TempDir Path directory;
   private Hydrion server;

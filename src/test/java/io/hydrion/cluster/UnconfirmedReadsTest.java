@@ -43,7 +43,7 @@ class UnconfirmedReadsTest {
       command|getkeys command|getkeysandflags command|info command|list discard exec function|kill
       function|stats himport|discard himport|discardall himport|prepare
       info info.history info.warnings lastsave memory|doctor memory|malloc-stats
-      memory|purge memory|stats multi role script|debug script|exists script|kill
+      memory|purge memory|stats multi role script|debug script|exists script|flush script|kill
       script|load script|show store.info store.list time unwatch
       """;
 
