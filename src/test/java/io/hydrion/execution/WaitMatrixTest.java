@@ -171,6 +171,10 @@ class WaitMatrixTest {
             () -> assertThat(session.isClosing() || session.currentWait() != first).isTrue());
         server.awaitLoop();
       }
+      // A departure takes effect once the wait has begun, which may be later on another port's
+      // loop.
+      int cancelled = !kind.isBare() || outcome == Outcome.ALL_RUN ? 0 : 1;
+      eventually(() -> assertThat(cancellations).hasValue(cancelled));
       release.run();
 
       // The client's next wait is cancelled as it begins, which closes the client.
@@ -184,7 +188,7 @@ class WaitMatrixTest {
               ? kind.isBare() || kind.reason != Reason.PAUSE
               : outcome != Outcome.NONE_RUNS;
       assertThat(exists("later")).as("the later command has run").isEqualTo(goesOn);
-      assertThat(cancellations).hasValue(!kind.isBare() || outcome == Outcome.ALL_RUN ? 0 : 1);
+      assertThat(cancellations).hasValue(cancelled);
       server.run("RPUSH jobs a");
       assertThat(exists("jobs")).as("the element is still there").isTrue();
       assertThat(server.run("INFO clients")).contains("blocked_clients:0\r\n");
