@@ -197,6 +197,8 @@ class ClusterTablesTest extends TwoNodes {
       socket.send("TABLE.LOAD b FROM KEYS *".split(" "));
       awaitReply(first, "TABLE.QUERIES", "id, 2");
     }
+    // As a write, it outlives its client.
+    assertThat(call(first, "TABLE.KILL 2")).isEqualTo("1");
     awaitReply(first, "TABLE.QUERIES", "[]");
     assertThat(call(first, "EXISTS b")).isEqualTo("0");
   }
