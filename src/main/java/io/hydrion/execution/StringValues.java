@@ -49,6 +49,7 @@ public final class StringValues {
     }
     ValueType old = Database.typeOf(entry);
     db.partition(entry)
+        .largeStrings()
         .offering(
             large.span(),
             large.offset(),
@@ -71,7 +72,7 @@ public final class StringValues {
           entry.bytes(),
           entry.valueOffset() + from,
           length,
-          db.partition(entry).shareableSpan(entry));
+          db.partition(entry).largeStrings().shareableSpan(entry));
     }
   }
 

@@ -11,6 +11,15 @@ import org.jspecify.annotations.Nullable;
  * somebody else. Thread-safe.
  */
 public final class Span {
+  /**
+   * A string of at least this size stays in its span when its key gets another name or expiry. An
+   * arena always adopts a block of this size.
+   */
+  public static final int STATIONARY_MIN = 1 << 20;
+
+  /** The bytes that the span of such a string has before it, for its record's header and key. */
+  public static final int RECORD_HEAD = 1024;
+
   /** The category that a span's memory is accounted to. */
   public enum Use {
     DATA,

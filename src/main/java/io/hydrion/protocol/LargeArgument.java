@@ -21,15 +21,6 @@ public record LargeArgument(Span span, int offset, ByteBuffer bytes) {
   public static final int TAIL_BYTES = 64;
 
   /**
-   * The maximum space reserved before a large argument, for the header and key of the record that
-   * will store it.
-   */
-  private static final int HEAD_MAX = 1024;
-
-  /** From this length on, an argument gets all of that space, in case its key is renamed. */
-  private static final int SPACIOUS_MIN = 1 << 20;
-
-  /**
    * Allocates uninitialized memory for a large argument, or returns null if there is not enough.
    *
    * @param precedingBytes the length of the command before this argument
@@ -37,7 +28,9 @@ public record LargeArgument(Span span, int offset, ByteBuffer bytes) {
   public static @Nullable LargeArgument tryAllocate(
       SlabAllocator slabs, int precedingBytes, int length) {
     int head =
-        length >= SPACIOUS_MIN ? HEAD_MAX : Math.min(precedingBytes + 2 * Long.BYTES, HEAD_MAX);
+        length >= Span.STATIONARY_MIN
+            ? Span.RECORD_HEAD
+            : Math.min(precedingBytes + 2 * Long.BYTES, Span.RECORD_HEAD);
     long bytes = (long) head + length + TAIL_BYTES;
     Span span = bytes > Integer.MAX_VALUE ? null : slabs.tryAllocateArgument((int) bytes);
     if (span == null) {

@@ -36,10 +36,10 @@ public final class BeforeImage {
     this.database = database;
     this.partition = partition;
     int bytes = of.recordBytes();
-    Span shared = of.isString() ? partition.shareableSpan(of) : null;
+    Span shared = of.isString() ? partition.largeStrings().shareableSpan(of) : null;
     if (shared != null) {
       span = shared.retain();
-      partition.sharedRecords.incrementAndGet();
+      partition.largeStrings().sharedRecords.incrementAndGet();
       imageEntry.load(of.chunk, of.base, of.element());
     } else {
       byte[] taken = BufferPool.tryTake(bytes);
@@ -181,7 +181,7 @@ public final class BeforeImage {
     imageEntry.clear();
     copy = BufferPool.release(copy);
     if (span != null) {
-      partition.sharedRecords.decrementAndGet();
+      partition.largeStrings().sharedRecords.decrementAndGet();
       span.release();
       span = null;
     }

@@ -48,7 +48,7 @@ final class ExpiryIndex {
   private int slot;
   private long cursor;
   private long min = Partition.NEVER;
-  private long inVain;
+  private long wastedWork;
 
   /** The monotonic time from which a slot may be scanned again. Most slots have none. */
   private final Int2LongMap restsUntil = new Int2LongOpenHashMap(0);
@@ -152,7 +152,7 @@ final class ExpiryIndex {
     LongConsumer sieve =
         element -> {
           long at = time.applyAsLong(element);
-          inVain++;
+          wastedWork++;
           if (at <= now) {
             elements.add(element);
           } else if (at < min) {
@@ -173,7 +173,7 @@ final class ExpiryIndex {
       if (cursor == 0) {
         soonest[at] = Partition.NEVER;
         min = Partition.NEVER;
-        inVain = 0;
+        wastedWork = 0;
       }
       elements.clear();
       cursor = index.scan(at, cursor, sieve);
@@ -187,11 +187,11 @@ final class ExpiryIndex {
         long before = memory.getAsLong();
         int work = due.fallsDue(at, elements.getLong(i));
         done += work;
-        inVain += work - (before - memory.getAsLong());
+        wastedWork += work - (before - memory.getAsLong());
       }
-      if (cursor == 0 && inVain >= 4 * SCANS_PER_MILLI && paceMillis != UNPACED) {
+      if (cursor == 0 && wastedWork >= 4 * SCANS_PER_MILLI && paceMillis != UNPACED) {
         long from = Math.max(restsUntil.get(at), paceMillis - BURST_MILLIS);
-        restsUntil.put(at, from + inVain / SCANS_PER_MILLI);
+        restsUntil.put(at, from + wastedWork / SCANS_PER_MILLI);
       }
     }
     return done;

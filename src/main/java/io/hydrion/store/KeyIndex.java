@@ -293,12 +293,8 @@ final class KeyIndex {
       tables[slot] = 0;
       release(table);
     } else if (size < (mask + 1) / 8 && mask >= 1 << LOG_MIN) {
-      shrink(slot, (int) (table & LOG_MASK) - 1);
+      resize(slot, (int) (table & LOG_MASK) - 1);
     }
-  }
-
-  private void shrink(int slot, int log) {
-    resize(slot, log);
   }
 
   /** Returns an element's position in its slot's hash table, or -1 if it is absent. */

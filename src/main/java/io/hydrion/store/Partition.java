@@ -20,7 +20,6 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -38,21 +37,7 @@ public final class Partition {
   /** The minimum size of a large value, which takes some milliseconds to encode. */
   private static final int LARGE = 512 * 1024;
 
-  /**
-   * A string of at least this size stays where it is when its key gets another name or expiry. An
-   * arena always adopts a block of this size.
-   */
-  private static final int STATIONARY_MIN = 1 << 20;
-
-  /** The free bytes before the record of such a string, into which its header and key can grow. */
-  private static final int HEADROOM = 1024;
-
   private final Shard shard;
-
-  /**
-   * How many {@link BeforeImage}s read the header and key of a string in this partition's arena.
-   */
-  final AtomicInteger sharedRecords = new AtomicInteger();
 
   /**
    * The {@link Entry#EPOCHS} bits that a record has once every running snapshot has captured it.
@@ -90,6 +75,7 @@ public final class Partition {
 
   private final PartitionScanner scanner;
   private final PartitionCopier copier = new PartitionCopier(this);
+  private final LargeStrings largeStrings = new LargeStrings(this);
 
   private int size;
   private long memory;
@@ -101,7 +87,6 @@ public final class Partition {
   private int redis88Values;
   private boolean mayHaveConsumers;
   private boolean isDropped;
-  private @Nullable Offer offered;
 
   /** The slots that have held a value with overflow blocks since they were last empty. */
   private final BitSet linkedSlots = new BitSet();
@@ -130,6 +115,11 @@ public final class Partition {
   /** Returns the helper that copies or moves values into this partition's keys. */
   public PartitionCopier copier() {
     return copier;
+  }
+
+  /** Returns the helper that places this partition's large strings. */
+  public LargeStrings largeStrings() {
+    return largeStrings;
   }
 
   /** Returns the index of expiring keys or, if {@code ofFields}, of hashes with expiring fields. */
@@ -544,76 +534,6 @@ public final class Partition {
     store(entry, type, encoding, n, expireAt, fieldsAt, access, keep, contentType);
   }
 
-  private record Offer(Span span, int offset, int length) {}
-
-  /**
-   * Runs a task that {@linkplain #store stores} a string of this length. If possible, the new
-   * record adopts the given range of a memory span as its value, which avoids a copy.
-   *
-   * @param offset the start of the range in the span's buffer
-   */
-  public void offering(Span span, int offset, int length, Runnable step) {
-    offered = cold == null ? new Offer(span, offset, length) : null;
-    try {
-      step.run();
-    } finally {
-      offered = null;
-    }
-  }
-
-  /**
-   * Returns the memory span of a large string that is never changed in place, so that a reply or
-   * snapshot can reference it without a copy, or else null. Editing a string first stores it as
-   * {@link Encoding#EDITED}, which copies it if it is shared.
-   */
-  public @Nullable Span shareableSpan(Entry entry) {
-    // The entry may point at a decompressed copy outside the arena, which cannot be shared.
-    boolean isInArena = entry.chunk == arena.chunkOrNull(entry.address);
-    return isInArena && entry.valueLength >= Arena.SHARED_MIN && entry.encoding() == Encoding.RAW
-        ? arena.spanOf(entry.address)
-        : null;
-  }
-
-  /**
-   * Returns the memory span of a large string if a record of the target partition, with a key of
-   * this length, can be {@linkplain #storeAround stored around it}, or else null. Snapshots must
-   * have been told of the change.
-   */
-  @Nullable Span spanToKeep(Entry entry, Partition target, int keyLength) {
-    if (entry.valueLength < STATIONARY_MIN
-        || !entry.isString()
-        || !entry.isPlain()
-        || entry.chunk != arena.chunkOrNull(entry.address)
-        || target.cold != null
-        || target.size >= KeyIndex.SLOT_KEYS_MAX - 1 // storing it must not fail
-        || sharedRecords.get() > 0) {
-      return null;
-    }
-    Span span = arena.spanOf(entry.address);
-    int head = Entry.recordBytes(Entry.WIDE | Entry.TTL, keyLength, 0);
-    return span != null && entry.valueOffset - head >= span.offset() ? span : null;
-  }
-
-  /**
-   * Stores a record whose value is that of {@code from}, by overwriting the header and key before
-   * it. {@code from} is the same entry as {@code to}, or a record that has been freed.
-   */
-  void storeAround(Entry to, Entry from, Span span, long expireAt) {
-    int oldBase = from.base;
-    int offset = from.valueOffset;
-    byte[] unused = to.keyBytes(); // copies a key that is only in the record
-    offering(
-        span,
-        offset,
-        from.valueBytes(),
-        () -> storeLike(to, from, expireAt, NEVER, from.access(), false));
-    assert to.chunk == span.buffer() && to.valueOffset == offset;
-    span.setUse(Span.Use.DATA); // freeing the old record has counted it as deleted
-    if (oldBase < to.base) {
-      Buffers.fill(to.chunk, oldBase, to.base, (byte) 0);
-    }
-  }
-
   /**
    * Like {@link #store}, but for a string with a media type. The type must be shorter than 32 KiB,
    * and is empty if there is none.
@@ -721,7 +641,7 @@ public final class Partition {
     boolean releases = !keep && (entry.isLinked() || entry.isObject());
     if (entry.flags() == flags
         && Arena.blockBytes(bytes) == Arena.blockBytes(oldBytes)
-        && offered == null
+        && !largeStrings.hasOffer()
         && arena.isWritable(entry.address, bytes)) {
       if (releases) {
         releaseOverflow(entry);
@@ -768,42 +688,16 @@ public final class Partition {
     size++;
   }
 
-  private int adoptOffered(Offer offer, int recordBytes) {
-    offered = null;
-    return arena.adopt(offer.span, offer.offset + offer.length - recordBytes, recordBytes);
-  }
-
-  /**
-   * Allocates the record of a long string.
-   *
-   * @throws NoMemoryException when it does not fit
-   */
-  private int allocateString(int bytes) {
-    boolean hasHeadroom =
-        bytes >= STATIONARY_MIN && Arena.blockBytes(bytes) < Arena.BLOCK_MAX - HEADROOM;
-    Span span = hasHeadroom ? shard.slabs().tryAllocate(HEADROOM + Arena.blockBytes(bytes)) : null;
-    int address = 0;
-    if (span != null) {
-      address = arena.adopt(span, span.offset() + HEADROOM, bytes);
-      span.release();
-    }
-    address = address != 0 ? address : arena.tryAllocate(bytes);
-    if (address == 0) {
-      throw NoMemoryException.forData(bytes);
-    }
-    return address;
-  }
-
   /**
    * Allocates a block for a key's record, and adds the key to the expiry indexes if it or its hash
    * fields expire.
    */
   private int allocateFor(Entry entry, int layout, long expireAt, long fieldsExpireAt, int bytes) {
-    int address = offered == null ? 0 : adoptOffered(offered, bytes);
+    int address = largeStrings.adoptOffered(bytes);
     if (address == 0) {
       // A client chooses the length of a string, and nothing has changed before it is allocated.
       boolean isTried = bytes > SlabAllocator.SMALL_MAX && (layout & 0xf) == ValueType.STRING.id();
-      address = isTried ? allocateString(bytes) : arena.allocate(bytes);
+      address = isTried ? largeStrings.allocate(bytes) : arena.allocate(bytes);
     }
     if (expireAt == NEVER && fieldsExpireAt == NEVER) {
       return address;
@@ -873,9 +767,9 @@ public final class Partition {
   /** Sets when the entry's key expires; {@link #NEVER} removes the expiry. */
   public void setExpiry(Entry entry, long expireAt) {
     beforeChange(entry);
-    Span span = spanToKeep(entry, this, entry.keyLength);
+    Span span = largeStrings.spanToKeep(entry, this, entry.keyLength);
     if (span != null) {
-      storeAround(entry, entry, span, expireAt);
+      largeStrings.storeAround(entry, entry, span, expireAt);
     } else {
       storeLike(entry, entry, expireAt, entry.fieldsExpireAt(), entry.access(), true);
     }

@@ -75,7 +75,7 @@ public final class PartitionCopier {
       fromPartition.takeObject(from);
       return;
     }
-    Span span = fromPartition.spanToKeep(from, partition, to.keyLength);
+    Span span = fromPartition.largeStrings().spanToKeep(from, partition, to.keyLength);
     if (span != null) {
       moveString(to, fromPartition, from, span);
       return;
@@ -111,7 +111,7 @@ public final class PartitionCopier {
     span.retain();
     try {
       fromPartition.store(from, ValueType.STRING, Encoding.RAW, 0, expireAt, old.access(), false);
-      partition.storeAround(to, old, span, expireAt);
+      partition.largeStrings().storeAround(to, old, span, expireAt);
       to.setAccess(old.access());
     } finally {
       span.release();

@@ -67,7 +67,7 @@ public final class Arena {
   private ByteBuffer[] buffers = new ByteBuffer[2];
   private int[] bases = new int[2];
   private int indexes = 1;
-  private boolean isCrowded;
+  private boolean isLowOnAddresses;
 
   private @Nullable ArenaImage image;
 
@@ -365,12 +365,12 @@ public final class Arena {
   /** Keeps the server from admitting more than this arena has addresses for. */
   private void reportAddresses() {
     int left = CHUNKS_MAX - (indexes - unusedIndexes.size());
-    boolean was = isCrowded;
-    isCrowded = left < CHUNKS_MAX / 4;
-    if (isCrowded || was) {
+    boolean was = isLowOnAddresses;
+    isLowOnAddresses = left < CHUNKS_MAX / 4;
+    if (isLowOnAddresses || was) {
       // A chunk holds at least half of the largest size, because smaller blocks share one.
       long bytes = (long) (left - CHUNKS_SPARE) * (CHUNK_LARGE / 2);
-      slabs.setAddressable(this, isCrowded ? bytes : Long.MAX_VALUE);
+      slabs.setAddressable(this, isLowOnAddresses ? bytes : Long.MAX_VALUE);
     }
   }
 

@@ -771,7 +771,7 @@ final class RankTree {
     }
   }
 
-  void freeBelow(int address) {
+  private void freeBelow(int address) {
     ByteBuffer a = overflow.chunk(address);
     int at = overflow.offset(address);
     int count = RankNode.count(a, at);
