@@ -63,7 +63,7 @@ public final class SlabAllocator {
   private final AtomicLong paddingBytes = new AtomicLong();
   private final AtomicLong receivingBytes = new AtomicLong();
   private final AtomicLong retainedBytes = new AtomicLong();
-  private final Map<Thread, Long> promises = new ConcurrentHashMap<>();
+  private final Map<Thread, Promised> promises = new ConcurrentHashMap<>();
 
   /** The bytes that are left in each large address space; see {@link #setAddressable}. */
   private final Map<Object, Long> addressable = new ConcurrentHashMap<>();
@@ -179,7 +179,9 @@ public final class SlabAllocator {
 
   /** Whether the calling thread may allocate this many more bytes. */
   public boolean hasRoom(long bytes) {
-    return (bytes <= SMALL_MAX && !isFull) || bytes <= availableBytes() - promisedToOthers();
+    return (bytes <= SMALL_MAX && !isFull)
+        || isPromised(bytes)
+        || bytes <= availableBytes() - promisedToOthers();
   }
 
   /**
@@ -193,7 +195,10 @@ public final class SlabAllocator {
     }
   }
 
-  /** Memory that other threads' large work leaves to one thread, until that thread closes it. */
+  /**
+   * Memory that other threads' large work leaves to one thread, until that thread has allocated it
+   * or closes the promise.
+   */
   public interface Promise extends AutoCloseable {
     Promise NONE = () -> {};
 
@@ -211,20 +216,45 @@ public final class SlabAllocator {
       return Promise.NONE;
     }
     Thread thread = Thread.currentThread();
-    Long outer = promises.get(thread);
     synchronized (promises) {
       requireRoom(bytes);
-      promises.merge(thread, bytes, Math::max);
+      Promised own = promises.computeIfAbsent(thread, any -> new Promised());
+      long outer = own.bytes;
+      own.bytes = Math.max(outer, Math.max(0, own.allocated) + bytes);
+      return outer == 0 ? () -> promises.remove(thread) : () -> own.bytes = outer;
     }
-    return () -> promises.compute(thread, (any, own) -> outer);
+  }
+
+  /** What a thread has been promised, and has allocated less freed since. Only it writes these. */
+  private static final class Promised {
+    volatile long bytes;
+    volatile long allocated;
+
+    long left() {
+      long total = bytes;
+      return Math.clamp(total - allocated, 0, total);
+    }
+  }
+
+  private boolean isPromised(long bytes) {
+    Promised own = promises.get(Thread.currentThread());
+    return own != null && own.left() > 0 && bytes <= own.left();
   }
 
   private long promisedToOthers() {
     long sum = 0;
-    for (Map.Entry<Thread, Long> promise : promises.entrySet()) {
-      sum += promise.getKey() == Thread.currentThread() ? 0 : promise.getValue();
+    for (Map.Entry<Thread, Promised> promise : promises.entrySet()) {
+      sum += promise.getKey() == Thread.currentThread() ? 0 : promise.getValue().left();
     }
     return sum;
+  }
+
+  @SuppressWarnings("NonAtomicVolatileUpdate") // the field has one writer
+  private void countPromised(long allocatedBytes) {
+    Promised own = promises.get(Thread.currentThread());
+    if (own != null) {
+      own.allocated += allocatedBytes;
+    }
   }
 
   // ---- accounting
@@ -273,9 +303,12 @@ public final class SlabAllocator {
     return span;
   }
 
-  /** A span with undefined content; null when the limit or the system does not allow it. */
+  /**
+   * A span with undefined content; null when the system does not allow it, or when the limit does
+   * not and it has not been {@linkplain #promise promised}.
+   */
   public @Nullable Span tryAllocate(int length) {
-    return allocate(length, promisedToOthers());
+    return allocate(length, isPromised(length) ? Long.MIN_VALUE : promisedToOthers());
   }
 
   private @Nullable Span allocate(int length, long leftMin) {
@@ -291,6 +324,7 @@ public final class SlabAllocator {
     if (span == null) {
       activeBytes.addAndGet(-taken);
     } else {
+      countPromised(taken);
       spanBytes.addAndGet(length);
       paddingBytes.addAndGet(paddingOf(length));
     }
@@ -309,6 +343,14 @@ public final class SlabAllocator {
     if (span != null) {
       span.setUse(Span.Use.ARGUMENT);
     }
+    return span;
+  }
+
+  /** Copies bytes into a span that is accounted to request arguments, even beyond the limit. */
+  public Span copyArgument(ByteBuffer from, int offset, int length) {
+    Span span = allocate(length);
+    span.setUse(Span.Use.ARGUMENT);
+    Buffers.copy(from, offset, span.buffer(), span.offset(), length);
     return span;
   }
 
@@ -383,6 +425,7 @@ public final class SlabAllocator {
       pages.free(span.run);
     }
     span.setUse(Span.Use.DATA);
+    countPromised(-takenBy(span.length()));
     spanBytes.addAndGet(-span.length());
     paddingBytes.addAndGet(-paddingOf(span.length()));
     activeBytes.addAndGet(-takenBy(span.length()));

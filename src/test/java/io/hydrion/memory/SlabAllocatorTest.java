@@ -3,6 +3,7 @@ package io.hydrion.memory;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.memory.SlabAllocator.Promise;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Buffers;
 import java.nio.ByteBuffer;
@@ -11,6 +12,8 @@ import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -165,5 +168,33 @@ class SlabAllocatorTest {
     assertThat(slabs.residentBytes()).isEqualTo(24L * MB);
     allocate(MB);
     assertThat(slabs.residentBytes()).isEqualTo(24L * MB);
+  }
+
+  @Test
+  void twoPromises_areBothKept_whileTheirThreadsAllocate() throws Exception {
+    slabs.setLimit(() -> 24L * MB);
+    try (ExecutorService other = Executors.newSingleThreadExecutor();
+        Promise own = slabs.promise(12 * MB)) {
+      Promise others = other.submit(() -> slabs.promise(12 * MB)).get();
+      for (int i = 0; i < 12; i++) {
+        assertThat(slabs.tryAllocate(MB)).isNotNull();
+        assertThat(other.submit(() -> slabs.tryAllocate(MB)).get()).isNotNull();
+      }
+      assertThat(slabs.tryAllocate(MB)).isNull();
+      other.submit(others::close).get();
+    }
+  }
+
+  @Test
+  void promise_isKeptFromOtherLargeWork_untilItIsClosed() throws Exception {
+    slabs.setLimit(() -> 24L * MB);
+    try (ExecutorService other = Executors.newSingleThreadExecutor()) {
+      try (Promise own = slabs.promise(20 * MB)) {
+        slabs.promise(8 * MB).close();
+        allocate(8 * MB).release();
+        assertThat(other.submit(() -> slabs.tryAllocate(5 * MB)).get()).isNull();
+      }
+      assertThat(other.submit(() -> slabs.tryAllocate(5 * MB)).get()).isNotNull();
+    }
   }
 }
