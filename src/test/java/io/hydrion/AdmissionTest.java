@@ -3,6 +3,7 @@ package io.hydrion;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.hydrion.config.Config;
 import io.hydrion.testing.RawSocket;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -19,6 +20,10 @@ import redis.clients.jedis.exceptions.JedisException;
 class AdmissionTest extends FullCacheFixture {
   private static final String CACHE = " --maxmemory-policy allkeys-lru --maxmemory ";
 
+  /** Writes 100 MB, in values of a given size. */
+  private static final String SCRIPT =
+      "local v = ('x'):rep(%s) for i = 1, 1e8 / #v do redis.call('set', i, i .. v) end";
+
   @Test
   void largeTransaction_ofAFullCache_commitsWhole() throws Exception {
     start(true, "-Xmx768m", LOGGED + CACHE + "100mb");
@@ -34,7 +39,7 @@ class AdmissionTest extends FullCacheFixture {
     start(true, "-Xmx300m", options);
     String digest;
     try (Hydrion replica = startReplica()) {
-      client.eval("local v = ('x'):rep(1000) for i = 1, 100000 do redis.call('set', i, v) end");
+      client.eval(SCRIPT.formatted(1000));
       digest = awaitSameKeys(replica);
     }
     assertThat(client.dbSize()).isEqualTo(100_000);
@@ -42,6 +47,70 @@ class AdmissionTest extends FullCacheFixture {
     process.destroyForcibly().waitFor();
     start(true, "-Xmx300m", options);
     assertThat(digest()).isEqualTo(digest);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"no, 1000", "yes, 1000", "no, 100000", "yes, 2000000"})
+  void longScript_needsNoFullSync_onAReplicaWithThePrimarysHeap(String appendOnly, int size)
+      throws Exception {
+    String options = LOGGED + " --appendonly " + appendOnly;
+    start(true, "-Xmx300m", options);
+    String digest;
+    try (Hydrion primary =
+            Hydrion.start(
+                Config.builder()
+                    .port(0)
+                    .set("enable-debug-command", "yes")
+                    .set("repl-diskless-sync-delay", "0")
+                    .build());
+        Jedis writer = new Jedis("127.0.0.1", primary.port(), (int) TIMEOUT.toMillis())) {
+      client.replicaof("127.0.0.1", primary.port());
+      await().atMost(TIMEOUT).until(() -> writer.info().contains("state=online"));
+      writer.eval(SCRIPT.formatted(size));
+      digest = awaitSameKeys(primary);
+      assertThat(info(writer, "sync_full")).isOne();
+      if (appendOnly.equals("no")) {
+        return;
+      }
+      assertThat(writer.waitAOF(0, 1, TIMEOUT.toMillis()).getValue()).isOne();
+    }
+    client.close();
+    process.destroyForcibly().waitFor();
+    start(true, "-Xmx300m", options);
+    assertThat(digest()).isEqualTo(digest);
+  }
+
+  /** Each result is larger than the memory that the full cache leaves free. */
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "SUNIONSTORE result set",
+        "ZUNIONSTORE result 1 set",
+        "SORT set BY nosort GET # STORE result",
+        "BF.RESERVE result 0.01 50000000",
+        "CMS.INITBYDIM result 4000000 4"
+      })
+  void transactionWithAnUnpredictedResult_onAFullCache_evictsAndCommitsWhole(String command)
+      throws Exception {
+    String options = LOGGED + " --maxmemory-policy volatile-lru --maxmemory 100%";
+    start(true, "-Xmx300m", options);
+    for (int i = 0; i < 60; i++) {
+      client.eval(
+          "for i = 1, 1000 do redis.call('sadd', 'set', (i .. '.%s.'):rep(200):sub(1, 1000)) end"
+              .formatted(i));
+    }
+    for (int i = 0; i < 200; i++) {
+      client.eval(
+          "for i = 1, 100 do redis.call('setex', '%s:' .. i, 999, ('x'):rep(9999)) end"
+              .formatted(i));
+    }
+    List<?> replies = (List<?>) run("MULTI; INCR a; " + command + "; INCR b; EXEC", 0).getLast();
+    assertThat(replies).hasSize(3).noneMatch(JedisException.class::isInstance);
+    assertThat(client.exists("a", "b", "set", "result")).isEqualTo(4);
+    client.close();
+    process.destroyForcibly().waitFor();
+    start(true, "-Xmx300m", options);
+    assertThat(client.exists("a", "b", "set", "result")).isEqualTo(4);
   }
 
   /** The heaps are those that the launcher chooses for containers of 256 MB to 2 GB. */

@@ -275,7 +275,7 @@ public final class AofRewriter {
   private Snapshot begin() throws IOException {
     stats = stats.began(seconds());
     durability.beforeRewrite();
-    return snapshots.begin(() -> current = durability.cut());
+    return snapshots.beginLogBase(() -> current = durability.cut());
   }
 
   /**

@@ -266,6 +266,15 @@ public final class SnapshotService {
     return snapshot;
   }
 
+  /** As {@link #begin}, for the base of the append log. It never has half of a script's writes. */
+  Snapshot beginLogBase(Runnable atMoment) {
+    Snapshot snapshot = begin(atMoment);
+    if (context.journal().isIncomplete()) {
+      snapshot.abort();
+    }
+    return snapshot;
+  }
+
   private Snapshot newSnapshot(
       @Nullable BitSet slots, Snapshot.Purpose purpose, Runnable atMoment) {
     Replication[] at = {Replication.NONE};

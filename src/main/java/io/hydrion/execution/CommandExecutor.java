@@ -351,8 +351,30 @@ public final class CommandExecutor {
     if (request.command().has(CommandFlags.DENYOOM) && !worker.isReplaying()) {
       context.reclaim().get().assistNested(request);
     }
-    invoke(worker, request, out);
+    invokeEvicting(worker, request, out);
     worker.effects().endNested();
+  }
+
+  /**
+   * Runs a nested command. The size of a result such as SUNIONSTORE's is known only once it is
+   * built, when its transaction can no longer be refused. So a cache evicts until the result fits.
+   */
+  private void invokeEvicting(Worker worker, Request request, RespWriter out) {
+    boolean mayRetry = true;
+    for (long evicted = 0; ; ) {
+      worker.mayEvictAndRetry = mayRetry;
+      try {
+        invoke(worker, request, out);
+        return;
+      } catch (EvictionNeededException shortage) {
+        // Doubling bounds the number of attempts.
+        long bytes = Math.max(Math.max(shortage.bytes, evicted), context.budget().limit() / 16);
+        evicted += bytes;
+        mayRetry = context.reclaim().get().reclaimNested(request, bytes);
+      } finally {
+        worker.mayEvictAndRetry = false;
+      }
+    }
   }
 
   private void invoke(Worker worker, Request request, RespWriter out) {
@@ -578,6 +600,20 @@ public final class CommandExecutor {
    */
   public void replay(Worker worker, Request request) throws IOException {
     assert worker.isReplaying();
+    long changes = worker.stats().dirty;
+    try {
+      replayOnce(worker, request);
+    } catch (NoMemoryException e) {
+      // The keys that were evicted for a large value have left their memory in small pieces.
+      if (worker.stats().dirty != changes) {
+        throw e;
+      }
+      context.reclaim().get().defragment(worker);
+      replayOnce(worker, request);
+    }
+  }
+
+  private void replayOnce(Worker worker, Request request) throws IOException {
     // The files of a reopened store already have its keys, but not its definitions.
     if (stores.isReopened(request.db().index()) && !request.command().keySpecs().isEmpty()) {
       return;

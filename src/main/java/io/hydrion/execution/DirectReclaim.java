@@ -15,6 +15,17 @@ public interface DirectReclaim {
    */
   void assistNested(Request request);
 
+  /**
+   * As {@link #assistNested}, but evicts this many bytes even if the data is within its limit, and
+   * then calls {@link #defragment}.
+   *
+   * @return false if neither has freed memory
+   */
+  boolean reclaimNested(Request request, long bytes);
+
+  /** Makes the memory of deleted keys available at once; returns false if that has freed little. */
+  boolean defragment(Worker worker);
+
   /** Triggers background eviction if needed. Called when memory use has grown without a write. */
   void evictSoon();
 }

@@ -191,11 +191,17 @@ public final class Effects {
     }
   }
 
+  /** Replaces the current record by a gap. */
+  void dropRecord() {
+    isLost = true;
+  }
+
   /**
    * Drops the pending effects and all later ones. Called when the server closes in the middle of a
    * command.
    */
   public void abandon() {
+    journal.markIncomplete();
     isDiscarding = true;
     isKept = false;
     forget();

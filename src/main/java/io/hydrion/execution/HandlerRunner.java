@@ -46,7 +46,11 @@ final class HandlerRunner {
     tracking = context.tracking();
   }
 
-  /** Runs a handler whose locks are held, logs its effects, counts and times it. */
+  /**
+   * Runs a handler whose locks are held, logs its effects, counts and times it.
+   *
+   * @throws EvictionNeededException only if {@link Worker#mayEvictAndRetry} is set
+   */
   void invoke(Worker worker, Request request, CommandHandler handler, RespWriter out) {
     CommandSpec command = request.command();
     long written = out.drained() + out.length();
@@ -300,8 +304,15 @@ final class HandlerRunner {
       call(request, handler, out);
     } catch (NoMemoryException e) {
       effects.dropUnfinished();
-      if (request.worker().stats().dirty != changes && request.command().has(CommandFlags.WRITE)) {
-        effects.failedHalfWay();
+      if (request.command().has(CommandFlags.WRITE)) {
+        if (request.worker().stats().dirty != changes) {
+          effects.failedHalfWay();
+        } else if (request.worker().mayEvictAndRetry
+            && out.drained() == drained
+            && request.memory().isShortOfFreeMemory(e)) {
+          out.truncate(length);
+          throw new EvictionNeededException(e.bytes());
+        }
       }
       replaceReply(session, out, length, drained, Errors.of(e));
     } catch (ShardBusyException busy) {

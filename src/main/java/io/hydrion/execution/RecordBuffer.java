@@ -81,31 +81,10 @@ final class RecordBuffer {
 
   /** Empties the array into a new span. */
   private void spill() {
-    Inserts before = inserts;
-    inserts = new Inserts();
-    Span copy = copy(ByteBuffer.wrap(bytes), Journal.HEAD, length - Journal.HEAD);
-    before.forEachPiece(
-        bytes,
-        Journal.HEAD,
-        length,
-        (piece, span) -> {
-          if (span != null) {
-            inserts.add(Journal.HEAD, piece, span);
-          } else if (piece.hasRemaining()) {
-            int at = copy.offset() + piece.position() - Journal.HEAD;
-            inserts.add(Journal.HEAD, copy.buffer().slice(at, piece.remaining()), copy);
-          }
-        });
+    Span copy = slabs.copyArgument(ByteBuffer.wrap(bytes), Journal.HEAD, length - Journal.HEAD);
+    inserts.spill(bytes, Journal.HEAD, length, copy, Journal.HEAD);
     copy.release();
-    before.release();
     length = Journal.HEAD;
-  }
-
-  private Span copy(ByteBuffer a, int off, int len) {
-    Span span = slabs.allocate(len);
-    span.setUse(Span.Use.ARGUMENT);
-    Buffers.copy(a, off, span.buffer(), span.offset(), len);
-    return span;
   }
 
   /**
@@ -117,7 +96,7 @@ final class RecordBuffer {
     if (span != null && len >= BufferPool.POOLED_MIN) {
       inserts.add(length, a.slice(off, len), span);
     } else if (len > SPACE_MAX) {
-      Span copy = copy(a, off, len);
+      Span copy = slabs.copyArgument(a, off, len);
       inserts.add(length, copy.buffer().slice(copy.offset(), len), copy);
       copy.release();
     } else {

@@ -1,5 +1,6 @@
 package io.hydrion.execution;
 
+import io.hydrion.execution.session.Transaction;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.MemoryBudget;
@@ -9,6 +10,8 @@ import io.hydrion.memory.SlabAllocator;
 import io.hydrion.memory.SlabAllocator.Promise;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.list.ListValue;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
@@ -182,8 +185,12 @@ public final class RequestMemory {
    * @throws NoMemoryException if it is refused
    */
   void admit() {
-    boolean grows = request.command().has(CommandFlags.DENYOOM);
-    if ((grows && worker.isNested()) || (slabs.isFull() && request.command().mayGrow())) {
+    CommandSpec command = request.command();
+    boolean grows = command.has(CommandFlags.DENYOOM);
+    if (grows
+        ? worker.isNested() || slabs.isFull()
+        : command.mayGrow()
+            && (slabs.isFull() || command.has(CommandTrait.GROWS_WITHOUT_DENYOOM))) {
       checkDataLimit();
     }
     long bytes = storedBytes(request.byteCount(), request.argc());
@@ -229,25 +236,40 @@ public final class RequestMemory {
    * Admits all commands of a transaction that may add to the data. Call this for its EXEC.
    *
    * @param storedBytes about the most that they store
-   * @param queuedBytes the size of their copies, which is also about that of their log record
    * @throws NoMemoryException if the transaction is refused
    */
-  void admitTransaction(long storedBytes, long queuedBytes) {
+  void admitTransaction(Transaction transaction, long storedBytes) {
     if (slabs.isFull()) {
       throw NoMemoryException.forData(storedBytes);
     }
-    if (storedBytes + queuedBytes > SlabAllocator.SMALL_MAX) {
-      long logged = worker.effects().isKept() ? queuedBytes : 0;
-      worker.effects().requireRoom(logged);
-      // The copies are on the heap, which shares the memory. The keys that were evicted for the
-      // transaction make up for that, by leaving space within the slabs.
-      promise =
-          slabs.promise(
-              storedBytes
-                  + logged
-                  + Math.max(Effects.margin(logged), queuedBytes - slabs.idleBytes()));
+    Effects effects = worker.effects();
+    long logged = effects.isKept() ? transaction.bytes() : 0;
+    if (request.isReplaying()) {
+      // The primary has stored it, so an estimate must not refuse it. If its log record does not
+      // fit, rewriting the log costs less than a full sync.
+      if (!effects.hasRoom(storedBytes + logged)) {
+        effects.dropRecord();
+      }
+    } else if (storedBytes + transaction.bytes() > SlabAllocator.SMALL_MAX) {
+      effects.requireRoom(logged);
+      // The queued commands are on the heap, which shares the memory. The keys that were evicted
+      // for the transaction make up for that, by leaving space within the slabs.
+      long beside = Math.max(Effects.margin(logged), transaction.memory() - slabs.idleBytes());
+      promise = slabs.promise(storedBytes + logged + beside);
     }
     isAdmittedWhole = true;
+  }
+
+  /**
+   * Whether this command of an admitted transaction was refused for want of free memory, which
+   * eviction could supply. Call this before its memory is released.
+   */
+  boolean isShortOfFreeMemory(NoMemoryException refusal) {
+    MemoryBudget server = worker.context().budget();
+    return worker.request().memory().isAdmittedWhole
+        && !worker.isCalledByScript()
+        && refusal.bytes() <= server.limit()
+        && slabs.availableBytes() - budget.bytes() - 2 * refusal.bytes() < server.work().limit();
   }
 
   /**

@@ -9,6 +9,7 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.protocol.spec.DatabaseSpec;
 import io.hydrion.store.Entry;
 import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
@@ -56,12 +57,10 @@ final class TransactionAdmission {
       return;
     }
     try {
-      if (exec.isReplaying()) {
-        stored = 0; // the primary has stored it, so a pessimistic estimate must not refuse it
-      } else if (needsKeys) {
+      if (needsKeys && !exec.isReplaying()) {
         stored += new TransactionAdmission(exec).examine(transaction);
       }
-      exec.memory().admitTransaction(stored, transaction.memory());
+      exec.memory().admitTransaction(transaction, stored);
     } catch (NoMemoryException e) {
       throw exec.isReplaying() ? e : new CommandError(Errors.execAborted(Errors.of(e)));
     }
@@ -83,7 +82,7 @@ final class TransactionAdmission {
       for (QueuedCommand command : transaction.commands()) {
         request.point(command, exec.session());
         if (command.command().has(CommandTrait.SELECTS_DATABASE)) {
-          database = Transactions.selected(request, database);
+          database = Transactions.databaseAt(request, 1, database);
         } else if (command.command().has(CommandFlags.DENYOOM)) {
           byDatabase.merge(database, storedBytes(command), Long::sum);
           request.db().select(database);
@@ -107,6 +106,7 @@ final class TransactionAdmission {
     }
     try {
       long after = prediction.bytes(request, key -> sizeOf(request, key));
+      request.db().select(target(request));
       request.keys(
           (key, flags) -> {
             if (!flags.startsWith("RO")) {
@@ -116,6 +116,19 @@ final class TransactionAdmission {
     } catch (CommandError e) {
       // The command will fail in the same way.
     }
+  }
+
+  /** The database that a command writes to: the selected one, or that of an option such as DB. */
+  private static int target(Request request) {
+    int database = request.db().index();
+    if (request.command().databases() instanceof DatabaseSpec.Keyword option) {
+      for (int i = option.from(); i < request.argc() - 1; i++) {
+        if (request.is(i, option.word())) {
+          database = Transactions.databaseAt(request, ++i, database);
+        }
+      }
+    }
+    return database;
   }
 
   /** Counts a value's new block, which exists beside its old one for a moment. */

@@ -8,7 +8,6 @@ import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.execution.session.QueuedCommand;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.Transaction;
-import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.Errors;
@@ -65,7 +64,7 @@ public final class Transactions {
    */
   public boolean add(Session session, Transaction transaction, Request request) {
     if (request.command().has(CommandTrait.SELECTS_DATABASE)) {
-      transaction.select(selected(request, transaction.database()));
+      transaction.select(databaseAt(request, 1, transaction.database()));
     }
     if (transaction.hasFailed() || session.watched().isDirty()) {
       return true;
@@ -93,7 +92,7 @@ public final class Transactions {
     try {
       request.memory().checkLengths();
       if (request.isReplaying()) {
-        Heap.require(request.byteCount()); // a primary is not closed for its memory as clients are
+        Heap.require(request.byteCount()); // no limit for clients applies to a primary
       }
       transaction.add(request.queue());
       return true;
@@ -102,14 +101,14 @@ public final class Transactions {
     }
   }
 
-  /** Returns the database that is selected after a SELECT. */
-  static int selected(Request request, int before) {
+  /** Returns the database that an argument names, or {@code otherwise} if there is no such. */
+  static int databaseAt(Request request, int i, int otherwise) {
     Stores stores = request.keyspace().stores();
     long number =
-        request.isLong(1)
-            ? request.longAt(1)
-            : stores.numberOf(request.text(1, StoreDefinition.NAME_MAX + 1));
-    return stores.exists(number) ? (int) number : before;
+        request.isLong(i)
+            ? request.longAt(i)
+            : stores.numberOf(request.text(i, StoreDefinition.NAME_MAX + 1));
+    return stores.exists(number) ? (int) number : otherwise;
   }
 
   /** Discards a client's queued commands and watches. The caller owns the session. */
@@ -121,7 +120,7 @@ public final class Transactions {
     Transaction transaction = session.transaction();
     forget(context, session);
     if (transaction != null) {
-      release(transaction);
+      transaction.release();
     }
   }
 
@@ -197,12 +196,8 @@ public final class Transactions {
       }
     } finally {
       forget(session);
-      release(transaction);
+      transaction.release();
     }
-  }
-
-  private static void release(Transaction transaction) {
-    transaction.commands().forEach(command -> BufferPool.release(command.bytes()));
   }
 
   private static String reason(Denial denial) {

@@ -128,6 +128,9 @@ public final class Worker implements MessageSender {
    */
   boolean hasWritten;
 
+  /** Whether the nested command may run again after an eviction, if it is refused for memory. */
+  boolean mayEvictAndRetry;
+
   /**
    * The current client's batch of long-running commands that is about to be handed to another
    * thread, or null.

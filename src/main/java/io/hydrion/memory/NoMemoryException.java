@@ -16,24 +16,27 @@ public final class NoMemoryException extends RuntimeException {
   /** The error reply if work-memory ran out, or null if memory for data did. */
   private final @Nullable String workError;
 
-  private NoMemoryException(String message, @Nullable String workError) {
+  private final long bytes;
+
+  private NoMemoryException(String message, @Nullable String workError, long bytes) {
     super(message, null, false, false);
+    this.bytes = bytes;
     this.workError = workError;
   }
 
   /** Creates an exception for data that cannot be stored. */
   public NoMemoryException(String message) {
-    this(message, null);
+    this(message, null, Long.MAX_VALUE);
   }
 
   /** Creates an exception for a failure to store {@code bytes} of data. */
   public static NoMemoryException forData(long bytes) {
-    return new NoMemoryException("no memory to store " + bytes + " bytes");
+    return new NoMemoryException("no memory to store " + bytes + " bytes", null, bytes);
   }
 
   /** Creates an exception for a failure to get {@code bytes} of temporary work-memory. */
   public static NoMemoryException forWork(long bytes) {
-    return new NoMemoryException("work-memory has no " + bytes + " bytes free", WORK_ERROR);
+    return new NoMemoryException("work-memory has no " + bytes + " bytes free", WORK_ERROR, bytes);
   }
 
   /**
@@ -41,7 +44,12 @@ public final class NoMemoryException extends RuntimeException {
    * client.
    */
   public static NoMemoryException forWork(String reason) {
-    return new NoMemoryException(reason, "OOM " + reason);
+    return new NoMemoryException(reason, "OOM " + reason, Long.MAX_VALUE);
+  }
+
+  /** Returns the size of what was refused, or {@link Long#MAX_VALUE} if no free memory would do. */
+  public long bytes() {
+    return bytes;
   }
 
   /** Returns the error reply if work-memory ran out, or null if memory for data did. */

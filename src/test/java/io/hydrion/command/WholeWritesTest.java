@@ -68,7 +68,8 @@ class WholeWritesTest {
         "INCR a; SETRANGE l 900000 x; COPY l m; COPY l n; BITOP OR o l m; INCR b",
         "INCR a; SETRANGE l 1800000 x; SETRANGE l 2600000 x; INCR b",
         "INCR a; SETRANGE k 2620000 x; APPEND k @@@; INCR b",
-        "INCR a; COPY k l; COPY k m; COPY k n; INCR b"
+        "INCR a; COPY k l; COPY k m; COPY k n; INCR b",
+        "INCR a; COPY k l DB 1; SELECT 1; COPY l m; COPY l n; COPY l o; SELECT 0; INCR b"
       })
   void transaction_appliesWholeOrNotAtAll(String script) {
     check(List.of("SETRANGE k 1500000 x"), List.of(("MULTI; " + script + "; EXEC").split("; ")));
@@ -82,6 +83,20 @@ class WholeWritesTest {
       leaveFree(engine, 3 * MB);
       assertThat(client.inline("MULTI\nSELECT 1\nSETBIT k 64000000 1\nEXEC\n").getLast())
           .isEqualTo(List.of("OK", 0L));
+    }
+  }
+
+  @Test
+  void claimWhoseRecordCannotFit_isRefusedBeforeAnyChange() {
+    try (Engine engine = TestClient.newEngine(new ManualClock())) {
+      TestClient client = new TestClient(engine);
+      client.session.decoder().setAuthenticated(true);
+      run(client, "XGROUP CREATE k g 0 MKSTREAM");
+      run(client, "XADD k # f v");
+      engine.context().journal().add((a, off, len, offset) -> {});
+      leaveFree(engine, 6 * MB);
+      assertThat(call(client, "XCLAIM k g @@@@@ 0 <#> FORCE JUSTID")).startsWith("-OOM");
+      assertThat(client.call("XPENDING", "k", "g", "-", "+", "1")).isEqualTo(List.of());
     }
   }
 

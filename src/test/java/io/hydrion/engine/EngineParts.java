@@ -3,12 +3,14 @@ package io.hydrion.engine;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.agent.ClusterAgent.Progress;
 import io.hydrion.cluster.migration.SlotMigrations;
+import io.hydrion.durability.AofRewriter;
 import io.hydrion.durability.RdbSaver;
 import io.hydrion.durability.SnapshotService;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.expiry.ActiveExpiry;
 import io.hydrion.persistence.log.Journal;
+import io.hydrion.script.Scripts;
 import io.hydrion.security.tls.Tls;
 import io.hydrion.server.ModulePort;
 import java.util.List;
@@ -40,6 +42,14 @@ public final class EngineParts {
 
   public static SnapshotService snapshots(Engine engine) {
     return engine.persistence.snapshots();
+  }
+
+  public static Scripts scripts(Engine engine) {
+    return engine.scripts;
+  }
+
+  public static AofRewriter aofRewriter(Engine engine) {
+    return engine.persistence.durability().aofRewriter();
   }
 
   public static RdbSaver rdbSaver(Engine engine) {

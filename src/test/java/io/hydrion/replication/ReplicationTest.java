@@ -268,6 +268,36 @@ public class ReplicationTest {
   }
 
   @Test
+  @Integration
+  void longTransactions_withArgumentsOfAllSizes_reachAChainedReplica() throws Exception {
+    int primaryPort = start(OWN);
+    int middlePort = start(OWN, "appendonly", "yes");
+    try (RawSocket primary = new RawSocket(primaryPort);
+        RawSocket middle = new RawSocket(middlePort);
+        RawSocket last = new RawSocket(start(OWN))) {
+      follow(middle, primaryPort);
+      awaitLink(middle);
+      follow(last, middlePort);
+      awaitLink(last);
+      for (int i = 0; i < 5; i++) {
+        primary.call("MULTI");
+        for (int j = 0; j < 200; j++) {
+          primary.call("SELECT", "" + random.nextInt(2));
+          primary.call("RPUSH", "k" + j % 9, anyText(), "" + j, anyText());
+        }
+        assertThat(primary.call("EXEC")).startsWith("*400");
+      }
+      awaitSame(primary, last);
+      assertThat(info(primary, "stats", "sync_full")).isEqualTo("1");
+      assertThat(info(middle, "stats", "sync_full")).isEqualTo("1");
+    }
+  }
+
+  private String anyText() {
+    return (random.nextLong() + ".").repeat(random.nextInt(1 << random.nextInt(15)));
+  }
+
+  @Test
   void chainedReplica_followsThroughTheMiddle() throws Exception {
     chainedReplica_followsThroughTheMiddle(OWN, OWN, OWN);
   }

@@ -9,6 +9,17 @@ import io.hydrion.store.stream.StreamProducers.NewId;
 final class StreamEffects {
   private StreamEffects() {}
 
+  /** The most bytes that {@link #claim} logs, given the length of key, group and consumer. */
+  static long claimBytes(long nameBytes) {
+    return nameBytes + 256;
+  }
+
+  /** Whether there is memory for one more claim, in a command that may return fewer than asked. */
+  static boolean mayClaimMore(Request request) {
+    return !request.keyspace().slabs().isFull()
+        && request.worker().effects().hasRoom(claimBytes(request.byteCount()));
+  }
+
   /**
    * Propagates the group's current pending entry and its consumer as XCLAIM. If the stream no
    * longer has the entry, a replay removes the pending entry, or creates it if there is none.

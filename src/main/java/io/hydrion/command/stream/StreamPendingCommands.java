@@ -99,7 +99,6 @@ public final class StreamPendingCommands {
   // ---- XCLAIM and XAUTOCLAIM
 
   private static void autoClaim(Request request, RespWriter out) {
-    request.memory().checkDataLimit();
     Entry entry = request.readKey(1);
     if (!request.isLong(4)) {
       throw new CommandError("ERR Invalid min-idle-time argument for XAUTOCLAIM");
@@ -163,7 +162,7 @@ public final class StreamPendingCommands {
         count--;
       }
       more = next.increment();
-      if (!request.worker().effects().hasRoom(2L * request.byteCount())) {
+      if (!StreamEffects.mayClaimMore(request)) {
         break; // the returned cursor lets the client continue here
       }
     }
@@ -181,7 +180,6 @@ public final class StreamPendingCommands {
   }
 
   private static void claim(Request request, RespWriter out) {
-    request.memory().checkDataLimit();
     Entry entry = request.readKey(1);
     StreamValue stream = request.values().stream(entry);
     ConsumerGroup group = group(request, stream);
@@ -199,6 +197,8 @@ public final class StreamPendingCommands {
       end++;
     }
     claim.parse(end);
+    long names = (long) request.length(1) + request.length(2) + request.length(3);
+    request.worker().effects().requireRoom((end - 5) * StreamEffects.claimBytes(names));
     request.propagation().logOnlyNamed(); // propagate the individual claims instead of this command
     claim.moveLastId();
     claim.begin();

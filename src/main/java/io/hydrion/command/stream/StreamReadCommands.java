@@ -115,7 +115,6 @@ public final class StreamReadCommands {
   }
 
   private static void readGroup(Request request, RespWriter out) {
-    request.memory().checkDataLimit();
     request.propagation().logOnlyNamed(); // propagate the deliveries instead of XREADGROUP
     new StreamReadCommands(request, out, true).run();
   }
@@ -431,7 +430,7 @@ public final class StreamReadCommands {
   private long claim(
       int i, StreamValue stream, ConsumerGroup from, int consumer, LongArrayList claims) {
     int end = 0;
-    for (; end < claims.size() && (end == 0 || hasRoom()); end += CLAIM) {
+    for (; end < claims.size() && (end == 0 || StreamEffects.mayClaimMore(request)); end += CLAIM) {
       long ms = claims.getLong(end);
       long seq = claims.getLong(end + 1);
       boolean isThere = stream.cursor().find(ms, seq) && from.findPending(ms, seq);
@@ -448,12 +447,6 @@ public final class StreamReadCommands {
     claimed[i] = claims;
     from.setActive(consumer, request.now());
     return end / CLAIM;
-  }
-
-  /** Whether there is memory for one more delivery. A read may return fewer entries than asked. */
-  private boolean hasRoom() {
-    return !request.keyspace().slabs().isFull()
-        && request.worker().effects().hasRoom(2L * request.byteCount() + 256);
   }
 
   /**
@@ -568,7 +561,7 @@ public final class StreamReadCommands {
         StreamEffects.claim(request, keyAt(i), group, from, 0);
       }
       n++;
-    } while (n < most && hasRoom() && cursor.next());
+    } while (n < most && StreamEffects.mayClaimMore(request) && cursor.next());
     if (n == 0) {
       return 0;
     }

@@ -318,12 +318,14 @@ public final class Eviction {
   /**
    * As {@link #evictBytes}, before a command of a transaction or script. The worker keeps its
    * locks, and keys declared by the nested or the outer command are not evicted.
+   *
+   * @return false if no key could be evicted
    */
-  void evictNested(Request request, long bytes) {
+  boolean evictNested(Request request, long bytes) {
     Worker outer = request.worker();
     EvictionPolicy policy = policyFor(databaseOf(outer));
     if (policy == null || !flags.expiresKeys()) {
-      return;
+      return false;
     }
     IntSet sparedHashes = new IntOpenHashSet();
     Request.Route spare = (command, key) -> sparedHashes.add(command.key(key, new Entry()).hash());
@@ -341,6 +343,7 @@ public final class Eviction {
         freed = evictOne(worker, policy, mayEvict, outer);
         owed -= freed;
       }
+      return owed < bytes;
     } finally {
       worker.evictionPool().spare(IntSets.EMPTY_SET);
       outer.effects().setTargets(targets);

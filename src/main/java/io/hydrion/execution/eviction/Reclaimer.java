@@ -244,6 +244,12 @@ public final class Reclaimer implements DirectReclaim {
     }
   }
 
+  @Override
+  public boolean reclaimNested(Request request, long bytes) {
+    boolean hasEvicted = eviction.evictNested(request, bytes);
+    return defragment(request.worker()) || hasEvicted;
+  }
+
   /**
    * Whether memory is so full or fragmented that writing threads should call {@link #assist} to
    * evict or defragment.
@@ -263,9 +269,7 @@ public final class Reclaimer implements DirectReclaim {
           slabs.availableBytes() < budget.work().limit() / 2
               && wasteBytes() > budget.work().limit() / 2;
       if (isUrgent) {
-        worker.forgetValues();
-        defragmenter.request(Effort.URGENT);
-        runSteps(DIRECT_STEPS_MAX);
+        defragment(worker);
       } else if (isDefragmenting()) {
         runSteps(Math.min(ASSISTS_MAX, bytes / BYTES_PER_ASSIST));
       }
@@ -274,6 +278,15 @@ public final class Reclaimer implements DirectReclaim {
       isOvercommitted = false;
       HeapTrimmer.collectUnless(freed -> !Heap.isOvercommitted());
     }
+  }
+
+  @Override
+  public boolean defragment(Worker worker) {
+    long before = slabs.activeBytes();
+    worker.forgetValues();
+    defragmenter.request(Effort.URGENT);
+    runSteps(DIRECT_STEPS_MAX);
+    return slabs.activeBytes() < before - LARGE_BYTES;
   }
 
   private long wasteBytes() {

@@ -12,6 +12,8 @@ import io.hydrion.execution.Worker;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.Transaction;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.Span;
 import io.hydrion.memory.WorkMemory;
 import io.hydrion.persistence.log.Inserts;
 import io.hydrion.protocol.Errors;
@@ -28,6 +30,9 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
@@ -45,11 +50,19 @@ public final class ReplicationApplier implements RecordedCommands.Target {
    * own replicas. A command's bytes are forwarded under the locks of the keys it changed, and a
    * transaction's all at once. A snapshot therefore always sees data that matches the replication
    * offset.
+   *
+   * A long transaction moves from the buffer into the slabs, piece by piece. Its queued commands
+   * and then the backlog refer to those pieces, so it takes its own size once, as on the primary.
    */
   private static final Logger LOG = LoggerFactory.getLogger(ReplicationApplier.class);
   private static final int BUFFER_MIN = 64 * 1024;
   private static final int BUFFER_MAX = Integer.MAX_VALUE - 128;
   private static final int KEPT_MAX = 1024 * 1024;
+  private static final int SPILLED_MIN = 256 * 1024;
+
+  /** A shorter command takes less memory as a copy than as a reference. */
+  private static final int REFERRED_MIN = 256;
+
   private static final int REASON_MAX = 300;
   private static final String NO_MEMORY = "no memory for a command of the primary";
 
@@ -88,6 +101,9 @@ public final class ReplicationApplier implements RecordedCommands.Target {
    * to its memory span.
    */
   private final Inserts inserts = new Inserts();
+
+  /** The pieces of the current transaction that have left the buffer. The inserts own them. */
+  private final List<Span> spilled = new ArrayList<>();
 
   /** The part of the latest large argument that is still to be received. */
   private ByteBuffer unfilled = Buffers.EMPTY;
@@ -154,6 +170,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     session.decoder().reset();
     session.decoder().releaseDetached();
     inserts.release();
+    spilled.clear();
     unfilled = Buffers.EMPTY;
     transactions.forget(session);
     buffer = Bytes.EMPTY;
@@ -181,8 +198,25 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     }
     if (ofArgument < len) {
       apply(a, off + ofArgument, len - ofArgument);
+      spillTransaction();
       detachLargeArgument();
     }
+  }
+
+  private void spillTransaction() throws IOException {
+    int length = decoded - start;
+    if (length < SPILLED_MIN || session.decoder().hasDetached()) {
+      return;
+    } else if (inserts.length() + end - start > BUFFER_MAX || !Heap.fits(length, length)) {
+      diverge(NO_MEMORY);
+      checkNotDiverged();
+    }
+    Span piece = context.keyspace().slabs().copyArgument(ByteBuffer.wrap(buffer), start, length);
+    inserts.spill(buffer, start, decoded, piece, 0);
+    spilled.add(piece);
+    piece.release();
+    start = decoded;
+    moveTo(buffer);
   }
 
   /**
@@ -279,10 +313,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   public void run(Request request, int after) throws IOException {
     Transaction transaction = session.transaction();
     if (transaction != null && !request.command().has(CommandFlags.NOT_QUEUED)) {
-      if (!transactions.add(session, transaction, request)) {
-        diverge(NO_MEMORY);
-        checkNotDiverged();
-      }
+      queue(transaction, request);
       return;
     }
     if (context.keyspace().stores().tier() != null) {
@@ -316,8 +347,37 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       worker.appender().passSource();
       start = after;
       inserts.release();
+      spilled.clear();
     }
     checkNotDiverged();
+  }
+
+  private void queue(Transaction transaction, Request request) throws IOException {
+    int queued = transaction.size();
+    boolean isLong = transaction.bytes() >= SPILLED_MIN;
+    if (!transactions.add(session, transaction, request)) {
+      diverge(NO_MEMORY);
+      checkNotDiverged();
+    }
+    if (isLong && transaction.size() > queued && request.byteCount() >= REFERRED_MIN) {
+      int piece = spilled.size();
+      int[] offsets = new int[request.argc()];
+      Arrays.setAll(offsets, i -> request.offset(i) - start);
+      @Nullable LargeArgument[] large = new LargeArgument[offsets.length];
+      Arrays.setAll(large, request::largeArgument);
+      transaction.referToLast(i -> argument(large[i], piece, offsets[i]));
+    }
+  }
+
+  /** Returns a view that begins at an argument of the transaction. Its last piece is the buffer. */
+  private ByteBuffer argument(@Nullable LargeArgument large, int piece, int offset) {
+    if (large != null) {
+      return large.bytes().duplicate();
+    } else if (piece == spilled.size()) {
+      return ByteBuffer.wrap(buffer).position(start + offset);
+    }
+    Span span = spilled.get(piece);
+    return span.buffer().slice(span.offset() + offset, span.length() - offset);
   }
 
   /** Whether a command is one that a primary sends only to keep in touch with its replicas. */

@@ -1,11 +1,19 @@
 package io.hydrion.execution.session;
 
+import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Heap;
 import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTrait;
+import java.nio.ByteBuffer;
+import java.util.AbstractList;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.IntFunction;
+import java.util.function.Supplier;
 
 /** The commands that a client has queued since MULTI. */
 public final class Transaction {
@@ -15,7 +23,7 @@ public final class Transaction {
    */
   private static final int MODULE_COMMANDS_LONG = 8;
 
-  private final List<QueuedCommand> commands = new ArrayList<>();
+  private final List<Supplier<QueuedCommand>> commands = new ArrayList<>();
   private boolean failed;
   private int flags;
   private int moduleCommands;
@@ -26,6 +34,7 @@ public final class Transaction {
    */
   private int lacking;
 
+  private long bytes;
   private volatile long memory;
   private volatile int size;
   private final int firstDatabase;
@@ -66,6 +75,7 @@ public final class Transaction {
             || moduleCommands >= MODULE_COMMANDS_LONG;
     flags |= command.flags() | (isLong ? CommandFlags.LONG : 0);
     lacking |= ~command.flags() & (CommandFlags.STALE | CommandFlags.LOADING);
+    bytes += command.memory();
     memory += command.memory();
     size = commands.size();
     if (database != firstDatabase && (command.flags() & CommandFlags.DENYOOM) != 0) {
@@ -73,15 +83,63 @@ public final class Transaction {
     }
   }
 
+  /**
+   * Gives up the copy of the latest command's arguments.
+   *
+   * @param argument returns a buffer whose position is at an argument, whenever the command is read
+   */
+  public void referToLast(IntFunction<ByteBuffer> argument) {
+    QueuedCommand copy = commands.removeLast().get();
+    CommandSpec command = copy.command();
+    int commandFlags = copy.flags();
+    int[] offsets = copy.offsets();
+    int[] lengths = copy.lengths();
+    int length = Arrays.stream(lengths).sum();
+    BufferPool.release(copy.bytes());
+    memory -= length;
+    commands.add(
+        () -> {
+          byte[] all = Heap.newBytes(length);
+          for (int i = 0; i < offsets.length; i++) {
+            argument.apply(i).get(all, offsets[i], lengths[i]);
+          }
+          return new QueuedCommand(command, commandFlags, all, offsets, lengths);
+        });
+  }
+
   public List<QueuedCommand> commands() {
-    return commands;
+    return new AbstractList<>() {
+      @Override
+      public QueuedCommand get(int index) {
+        return commands.get(index).get();
+      }
+
+      @Override
+      public int size() {
+        return commands.size();
+      }
+    };
+  }
+
+  /** Recycles the buffers of the queued commands. */
+  public void release() {
+    for (Supplier<QueuedCommand> command : commands) {
+      if (command instanceof QueuedCommand copy) {
+        BufferPool.release(copy.bytes());
+      }
+    }
   }
 
   public int size() {
     return size;
   }
 
-  /** The size of the queued commands in bytes. */
+  /** The size of the queued commands in bytes, which is also about that of their log record. */
+  public long bytes() {
+    return bytes;
+  }
+
+  /** The bytes that the queued commands take on the heap. */
   public long memory() {
     return memory;
   }

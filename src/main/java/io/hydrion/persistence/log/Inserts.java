@@ -76,6 +76,31 @@ public final class Inserts {
   }
 
   /**
+   * Makes the whole record consist of inserts, so that its array can be used again.
+   *
+   * @param copy has the bytes of the array's range, and is retained
+   * @param at the position of all inserts afterwards
+   */
+  public void spill(byte[] a, int from, int to, Span copy, int at) {
+    Inserts before = new Inserts(List.copyOf(all));
+    all.clear();
+    length = 0;
+    before.forEachPiece(
+        a,
+        from,
+        to,
+        (piece, span) -> {
+          if (span != null) {
+            add(at, piece, span);
+            span.release();
+          } else if (piece.hasRemaining()) {
+            int offset = copy.offset() + piece.position() - from;
+            add(at, copy.buffer().slice(offset, piece.remaining()), copy);
+          }
+        });
+  }
+
+  /**
    * Returns these large arguments with their positions moved by {@code shift}, for a copy of the
    * record. Their memory is retained until {@link #release}.
    */

@@ -101,6 +101,7 @@ public final class Journal {
   private final StagingQueue.Sink sink = this::takeStaged;
   private final List<Reader> readers = new CopyOnWriteArrayList<>();
   private volatile @Nullable AppendLog log;
+  private volatile boolean isIncomplete;
   private volatile boolean isRead;
   private final PaddedLong offset = new PaddedLong();
 
@@ -749,6 +750,18 @@ public final class Journal {
     } finally {
       lock.unlock();
     }
+  }
+
+  /**
+   * Records that the keys have changes that must never be logged: those of a script that the
+   * shutdown has killed. The caller holds the locks of those keys.
+   */
+  public void markIncomplete() {
+    isIncomplete = true;
+  }
+
+  public boolean isIncomplete() {
+    return isIncomplete;
   }
 
   /** The bytes of the append log's buffers. */

@@ -137,6 +137,7 @@ public final class CommandSpec {
             && !has(CommandTrait.MONITORING);
     mayGrow =
         has(CommandFlags.DENYOOM)
+            || has(CommandTrait.GROWS_WITHOUT_DENYOOM)
             || (has(CommandFlags.WRITE)
                 && keySpecs.stream().anyMatch(spec -> spec.flags().matches(".*(INSERT|UPDATE).*")));
     oneKey =

@@ -4,6 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
+import io.hydrion.engine.Engine;
+import io.hydrion.engine.EngineParts;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.ManualClock;
@@ -171,6 +174,24 @@ class SlowScriptsTest {
     other.call("SET", "a", "before");
     slow.send("EVAL", "redis.call('set', KEYS[1], 'half') " + ENDLESS, "1", "a");
     awaitBusy();
+    server.close();
+    try (Hydrion again = Hydrion.start(KeptServers.config(directory, "appendonly", "yes"))) {
+      assertThat(again.client().get("a")).isEqualTo("before");
+    }
+  }
+
+  @Test
+  @Integration
+  void script_cutShortByClose_isNotInALaterRewrite() throws IOException {
+    other.call("CONFIG", "SET", "appendonly", "yes");
+    await().until(() -> other.call("INFO", "persistence").contains("aof_rewrite_in_progress:0"));
+    other.call("SET", "a", "before");
+    slow.send("EVAL", "redis.call('set', KEYS[1], 'half') " + ENDLESS, "1", "a");
+    awaitBusy();
+    Engine engine = TestServers.engine(server);
+    EngineParts.scripts(engine).close();
+    assertThat(EngineParts.aofRewriter(engine).rewriteInBackground()).isTrue();
+    await().until(() -> !EngineParts.snapshots(engine).isBusy());
     server.close();
     try (Hydrion again = Hydrion.start(KeptServers.config(directory, "appendonly", "yes"))) {
       assertThat(again.client().get("a")).isEqualTo("before");
