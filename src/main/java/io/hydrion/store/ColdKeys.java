@@ -335,13 +335,8 @@ public final class ColdKeys {
         && !entry.isCold()
         && entry.keyLength <= KEY_LENGTH_MAX
         && (entry.isLinked() || entry.isObject() || entry.valueLength >= stubbedMin)) {
-      try {
-        stubbable.insert(entry.slot & slotMask, entry.element());
-        stubbableCount++;
-      } catch (NoMemoryException full) {
-        // There is no memory to index this value as a candidate for moving to disk, so it stays in
-        // memory until it is written again.
-      }
+      stubbable.insert(entry.slot & slotMask, entry.element());
+      stubbableCount++;
     }
   }
 

@@ -1,6 +1,5 @@
 package io.hydrion.store;
 
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragStep;
 import it.unimi.dsi.fastutil.ints.Int2LongMap;
@@ -83,11 +82,7 @@ final class ExpiryIndex {
     return there;
   }
 
-  /**
-   * Adds an element that is not present yet.
-   *
-   * @throws NoMemoryException when the slot has too many keys; nothing has changed then
-   */
+  /** Adds an element that is not present yet. */
   void add(Arena arena, int toSlot, long element, long at) {
     KeyIndex to = index;
     if (to == null) {

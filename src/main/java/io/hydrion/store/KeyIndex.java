@@ -1,6 +1,5 @@
 package io.hydrion.store;
 
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragStep;
 import io.hydrion.util.Blocks;
@@ -32,7 +31,9 @@ final class KeyIndex {
   private static final int LOG_MIN = 2;
   private static final int LOG_MAX = 26;
 
-  static final int SLOT_KEYS_MAX = (1 << LOG_MAX) / 4 * 3;
+  /** Leaves one bucket spare: an expiry index has both records of a key that is being replaced. */
+  static final int SLOT_KEYS_MAX = (1 << LOG_MAX) / 4 * 3 - 1;
+
   private static final int LOG_MASK = 0x3f;
   private static final int SIZE_SHIFT = 6;
   private static final int SIZE_MASK = (1 << 26) - 1;
@@ -222,9 +223,7 @@ final class KeyIndex {
 
   /** Moves a slot's elements to a table of {@code 1 << log} buckets. */
   private void resize(int slot, int log) {
-    if (log > LOG_MAX) {
-      throw new NoMemoryException("a slot holds at most " + SLOT_KEYS_MAX + " keys");
-    }
+    assert log <= LOG_MAX;
     long old = tables[slot];
     int address = arena.allocate(8 << log);
     ByteBuffer chunk = arena.chunk(address);

@@ -63,7 +63,7 @@ public final class LargeStrings {
         || !entry.isPlain()
         || entry.chunk != partition.arena().chunkOrNull(entry.address)
         || target.cold() != null
-        || target.size() >= KeyIndex.SLOT_KEYS_MAX - 1 // storing it must not fail
+        || target.size() >= KeyIndex.SLOT_KEYS_MAX // storing it must not fail
         || sharedRecords.get() > 0) {
       return null;
     }

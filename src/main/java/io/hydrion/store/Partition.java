@@ -673,15 +673,12 @@ public final class Partition {
       long fieldsExpireAt,
       int access,
       int bytes) {
-    int address = allocateFor(entry, typeAndEncoding, expireAt, fieldsExpireAt, bytes);
-    long element = KeyIndex.element(entry.hash, address);
-    try {
-      entry.position = keys.insert(entry.slot & slotMask, element);
-    } catch (NoMemoryException full) {
-      removeDeadlines(entry.slot, element, expireAt != NEVER, fieldsExpireAt != NEVER);
-      arena.free(address, bytes);
-      throw full;
+    int local = entry.slot & slotMask;
+    if (keys.size(local) >= KeyIndex.SLOT_KEYS_MAX) {
+      throw new NoMemoryException("a slot holds at most " + KeyIndex.SLOT_KEYS_MAX + " keys");
     }
+    int address = allocateFor(entry, typeAndEncoding, expireAt, fieldsExpireAt, bytes);
+    entry.position = keys.insert(local, KeyIndex.element(entry.hash, address));
     ByteBuffer chunk = arena.chunk(address);
     int at = arena.offset(address);
     entry.create(chunk, at, address, typeAndEncoding, access, n, expireAt, fieldsExpireAt, epochs);
@@ -699,24 +696,12 @@ public final class Partition {
       boolean isTried = bytes > SlabAllocator.SMALL_MAX && (layout & 0xf) == ValueType.STRING.id();
       address = isTried ? largeStrings.allocate(bytes) : arena.allocate(bytes);
     }
-    if (expireAt == NEVER && fieldsExpireAt == NEVER) {
-      return address;
-    }
-    int local = entry.slot & slotMask;
     long element = KeyIndex.element(entry.hash, address);
-    boolean noted = false;
-    try {
-      if (expireAt != NEVER) {
-        expiries.add(arena, local, element, expireAt);
-        noted = true;
-      }
-      if (fieldsExpireAt != NEVER) {
-        fieldExpiries.add(arena, local, element, fieldsExpireAt);
-      }
-    } catch (NoMemoryException full) {
-      removeDeadlines(entry.slot, element, noted, false);
-      arena.free(address, bytes);
-      throw full;
+    if (expireAt != NEVER) {
+      expiries.add(arena, entry.slot & slotMask, element, expireAt);
+    }
+    if (fieldsExpireAt != NEVER) {
+      fieldExpiries.add(arena, entry.slot & slotMask, element, fieldsExpireAt);
     }
     return address;
   }

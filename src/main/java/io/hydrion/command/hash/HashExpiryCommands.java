@@ -415,7 +415,6 @@ public final class HashExpiryCommands {
     boolean isRecreated = found && hash.isEmpty();
     boolean deletes = request.isPast(options.at);
     String also = deletes ? "hdel" : options.at != Partition.NEVER ? "hexpire" : null;
-    int written = 0;
     for (int i = options.first; i < request.argc(); i += 2) {
       if (deletes) {
         hash.remove(request.buffer(i), request.offset(i), request.length(i));
@@ -425,8 +424,8 @@ public final class HashExpiryCommands {
         HashCommands.put(request, hash, i, i + 1, keeps ? hash.expireAt() : options.at);
         request.db().signals().changesField(i);
       }
-      written++;
     }
+    int written = (request.argc() - options.first) / 2;
     request.db().signals().changedFields(entry, hash, written, "hset", also);
     if (!deletes) {
       options.logTo(request, isRecreated);

@@ -239,8 +239,8 @@ public final class Reclaimer implements DirectReclaim {
   public void assistNested(Request request) {
     long excess = budget.machineExcess();
     if (excess > 0) {
-      eviction.evictNested(request, excess + LARGE_BYTES);
-      keepUp(request.worker(), LARGE_BYTES);
+      boolean hasEvicted = eviction.evictNested(request, excess + LARGE_BYTES);
+      keepUp(request.worker(), hasEvicted ? LARGE_BYTES : request.byteCount());
     }
   }
 
