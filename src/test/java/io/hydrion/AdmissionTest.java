@@ -1,5 +1,6 @@
 package io.hydrion;
 
+import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -8,6 +9,7 @@ import io.hydrion.testing.RawSocket;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -88,7 +90,9 @@ class AdmissionTest extends FullCacheFixture {
         "ZUNIONSTORE result 1 set",
         "SORT set BY nosort GET # STORE result",
         "BF.RESERVE result 0.01 50000000",
-        "CMS.INITBYDIM result 4000000 4"
+        "CMS.INITBYDIM result 4000000 4",
+        "EVAL redis.call('incr','c')redis.call('setrange','result',6e7,'x') 0",
+        "BF.RESERVE result 1e-100 8000 EXPANSION 125; BF.MADD result ITEMS"
       })
   void transactionWithAnUnpredictedResult_onAFullCache_evictsAndCommitsWhole(String command)
       throws Exception {
@@ -104,13 +108,44 @@ class AdmissionTest extends FullCacheFixture {
           "for i = 1, 100 do redis.call('setex', '%s:' .. i, 999, ('x'):rep(9999)) end"
               .formatted(i));
     }
-    List<?> replies = (List<?>) run("MULTI; INCR a; " + command + "; INCR b; EXEC", 0).getLast();
-    assertThat(replies).hasSize(3).noneMatch(JedisException.class::isInstance);
+    String items = IntStream.range(0, 9000).mapToObj(i -> "" + i).collect(joining(" "));
+    String commands = "MULTI; INCR a; " + command.replace("ITEMS", items) + "; INCR b; EXEC";
+    assertThat(run(commands, 0).getLast().toString()).doesNotContain("Exception");
     assertThat(client.exists("a", "b", "set", "result")).isEqualTo(4);
     client.close();
     process.destroyForcibly().waitFor();
     start(true, "-Xmx300m", options);
     assertThat(client.exists("a", "b", "set", "result")).isEqualTo(4);
+  }
+
+  @Test
+  void replicaWhoseLogHasAGap_confirmsNothing_untilItIsRewritten() throws Exception {
+    start(true, "-Xmx300m", LOGGED + " --appendfsync always");
+    try (Hydrion primary =
+            Hydrion.start(Config.builder().port(0).set("repl-diskless-sync-delay", "0").build());
+        Jedis writer = new Jedis("127.0.0.1", primary.port(), (int) TIMEOUT.toMillis())) {
+      client.replicaof("127.0.0.1", primary.port());
+      writer.set("before", "1");
+      assertThat(writer.waitAOF(0, 1, TIMEOUT.toMillis()).getValue()).isOne();
+      client.configSet("rdb-key-save-delay", "100000");
+      writer.eval(SCRIPT.formatted(1000));
+      await().atMost(TIMEOUT).until(() -> info("aof_rewrite_in_progress") == 1);
+      writer.set("after", "1");
+      assertThat(writer.waitAOF(0, 1, 2500).getValue()).isZero();
+      client.configSet("rdb-key-save-delay", "0");
+      assertThat(writer.waitAOF(0, 1, TIMEOUT.toMillis()).getValue()).isOne();
+      assertThat(info(writer, "sync_full")).isOne();
+    }
+  }
+
+  @Test
+  void longTransaction_withNothingLeftToEvict_takesLinearTime() throws Exception {
+    start(true, "-Xmx300m", "--maxmemory-policy volatile-lru --maxmemory 100%");
+    while (write(10 * MB, 10_000) == 0) {
+      assertThat(keys).isLessThan(100_000);
+    }
+    client.del(IntStream.range(0, 50).mapToObj(FullCacheFixture::key).toArray(byte[][]::new));
+    assertThat(setAll("k", 60_000, 10)).hasSize(60_000).containsOnly("OK");
   }
 
   /** The heaps are those that the launcher chooses for containers of 256 MB to 2 GB. */

@@ -357,7 +357,7 @@ public final class CommandExecutor {
 
   /**
    * Runs a nested command. The size of a result such as SUNIONSTORE's is known only once it is
-   * built, when its transaction can no longer be refused. So a cache evicts until the result fits.
+   * built, when its transaction or script has begun. So a cache evicts until the result fits.
    */
   private void invokeEvicting(Worker worker, Request request, RespWriter out) {
     boolean mayRetry = true;
@@ -368,9 +368,9 @@ public final class CommandExecutor {
         return;
       } catch (EvictionNeededException shortage) {
         // Doubling bounds the number of attempts.
-        long bytes = Math.max(Math.max(shortage.bytes, evicted), context.budget().limit() / 16);
-        evicted += bytes;
-        mayRetry = context.reclaim().get().reclaimNested(request, bytes);
+        long bytes = Math.max(shortage.bytes, evicted);
+        evicted += Math.max(bytes, context.budget().limit() / 16);
+        mayRetry = request.memory().reclaim(bytes);
       } finally {
         worker.mayEvictAndRetry = false;
       }

@@ -1,7 +1,7 @@
 package io.hydrion.execution;
 
 /**
- * Thrown when a command of an admitted transaction lacks memory that eviction could free. The
+ * Thrown when a command of a transaction or script lacks memory that eviction could free. The
  * command has left no trace, so it can run again.
  */
 final class EvictionNeededException extends RuntimeException {

@@ -12,9 +12,12 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.store.Entry;
 import io.hydrion.store.list.ListValue;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import it.unimi.dsi.fastutil.ints.IntOpenHashSet;
+import it.unimi.dsi.fastutil.ints.IntSet;
 import java.nio.ByteBuffer;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -60,6 +63,7 @@ public final class RequestMemory {
   /** Whether this is an EXEC whose commands have been admitted together. */
   private boolean isAdmittedWhole;
 
+  private @Nullable IntSet keyHashes;
   private boolean isBudgetUsed;
   private @Nullable AtomicTimeLimit timeLimit;
   private long handedOverBytes;
@@ -154,6 +158,7 @@ public final class RequestMemory {
   /** Releases all memory reserved by the command, after its handler has returned. */
   void release() {
     isAdmittedWhole = false;
+    keyHashes = null;
     if (promise != null) {
       promise.close();
       promise = null;
@@ -261,15 +266,35 @@ public final class RequestMemory {
   }
 
   /**
-   * Whether this command of an admitted transaction was refused for want of free memory, which
-   * eviction could supply. Call this before its memory is released.
+   * Whether the command was refused for want of free memory, which eviction could supply. Call this
+   * before its memory is released.
    */
-  boolean isShortOfFreeMemory(NoMemoryException refusal) {
+  public boolean isShortOfFreeMemory(NoMemoryException refusal) {
     MemoryBudget server = worker.context().budget();
-    return worker.request().memory().isAdmittedWhole
-        && !worker.isCalledByScript()
-        && refusal.bytes() <= server.limit()
+    return refusal.bytes() <= server.limit()
         && slabs.availableBytes() - budget.bytes() - 2 * refusal.bytes() < server.work().limit();
+  }
+
+  /**
+   * Evicts other keys, for a command that has to finish. Its own keys must be looked up again.
+   *
+   * @return false if that has freed no memory
+   */
+  public boolean reclaim(long bytes) {
+    long least = worker.context().budget().limit() / 16;
+    return worker.context().reclaim().get().reclaimNested(request, Math.max(bytes, least));
+  }
+
+  /** Returns the hashes of this command's keys, and of those of the nested commands passed here. */
+  public IntSet keyHashesWith(Request nested) {
+    IntSet hashes = keyHashes == null ? new IntOpenHashSet() : keyHashes;
+    Request.Route add = (command, key) -> hashes.add(command.key(key, new Entry()).hash());
+    if (keyHashes == null) {
+      request.route(add);
+    }
+    nested.route(add);
+    keyHashes = hashes;
+    return hashes;
   }
 
   /**

@@ -28,7 +28,6 @@ import io.hydrion.store.policy.EvictionPolicy;
 import io.hydrion.store.policy.EvictionPolicy.Scope;
 import io.hydrion.util.NonBlockingThreads;
 import io.hydrion.util.Scheduler;
-import it.unimi.dsi.fastutil.ints.IntOpenHashSet;
 import it.unimi.dsi.fastutil.ints.IntSet;
 import it.unimi.dsi.fastutil.ints.IntSets;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -327,10 +326,7 @@ public final class Eviction {
     if (policy == null || !flags.expiresKeys()) {
       return false;
     }
-    IntSet sparedHashes = new IntOpenHashSet();
-    Request.Route spare = (command, key) -> sparedHashes.add(command.key(key, new Entry()).hash());
-    request.route(spare);
-    outer.request().route(spare);
+    IntSet sparedHashes = outer.request().memory().keyHashesWith(request);
     Worker worker = executor.workers().take();
     int targets = outer.effects().targets();
     try {

@@ -238,10 +238,8 @@ public final class Reclaimer implements DirectReclaim {
   @Override
   public void assistNested(Request request) {
     long excess = budget.machineExcess();
-    if (excess > 0) {
-      boolean hasEvicted = eviction.evictNested(request, excess + LARGE_BYTES);
-      keepUp(request.worker(), hasEvicted ? LARGE_BYTES : request.byteCount());
-    }
+    boolean hasEvicted = excess > 0 && eviction.evictNested(request, excess + LARGE_BYTES);
+    keepUp(request.worker(), hasEvicted ? LARGE_BYTES : request.byteCount());
   }
 
   @Override

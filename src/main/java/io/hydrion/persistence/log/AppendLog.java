@@ -584,8 +584,11 @@ public final class AppendLog implements Closeable {
     return writer.written();
   }
 
+  /** Returns the position up to which the log is durable; -1 until a rewrite has filled a gap. */
   public long syncedPosition() {
-    return writer.synced();
+    long synced = writer.synced();
+    LogFailure why = health.failure();
+    return why == null || why.heals() ? synced : -1;
   }
 
   /** How long all writes have taken, in nanoseconds. */

@@ -53,7 +53,7 @@ final class ItemBatch<T> {
   ItemBatch<T> add(Entry entry, IntFunction<T> add, Predicate<T> isChange) {
     try {
       for (int i = first; i < request.argc(); i += step) {
-        outcomes.add(add.apply(i));
+        outcomes.add(addEvicting(add, i));
         hasChanged |= isChange.test(outcomes.getLast());
       }
     } catch (CommandError e) {
@@ -71,6 +71,24 @@ final class ItemBatch<T> {
       }
     }
     return this;
+  }
+
+  /** Once an item has been added, a cache evicts other keys if the value has to grow for more. */
+  private T addEvicting(IntFunction<T> add, int i) {
+    while (true) {
+      try {
+        return add.apply(i);
+      } catch (NoMemoryException e) {
+        if (!hasChanged || !request.memory().isShortOfFreeMemory(e)) {
+          throw e;
+        }
+        boolean hasFreed = request.memory().reclaim(e.bytes());
+        request.writeKey(1); // points the command's entry at its record again
+        if (!hasFreed) {
+          throw e;
+        }
+      }
+    }
   }
 
   /**
