@@ -45,6 +45,10 @@ public final class Settings implements SettingsView {
   private final Config config;
   private final ReentrantLock lock = new ReentrantLock();
   private final Map<Directive<?>, List<ApplyHook>> hooks = new HashMap<>();
+
+  /** The directives that CONFIG SET has been given, even with the value that they had. */
+  private final Set<Directive<?>> assigned = new HashSet<>();
+
   private final Map<String, Supplier<List<String>>> lineOwners = new HashMap<>();
   private final @Nullable Path temporaryDirectory;
   private Predicate<Directive<?>> excludedFromRewrite = directive -> false;
@@ -312,7 +316,27 @@ public final class Settings implements SettingsView {
     lock.lock();
     try {
       String refusal = check(pairs, localClient, loading);
-      return refusal != null ? refusal : assign(pairs);
+      refusal = refusal != null ? refusal : assign(pairs);
+      for (int i = 0; refusal == null && i < pairs.size(); i += 2) {
+        assigned.add(Directive.of(Bytes.lower(pairs.get(i))));
+      }
+      return refusal;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Sets a directive like CONFIG SET, unless the configuration or CONFIG SET has set it before.
+   *
+   * @return null, or the error reply
+   */
+  public @Nullable String setUnlessSet(Directive<?> directive, String value) {
+    lock.lock();
+    try {
+      return isExplicit(directive) || assigned.contains(directive)
+          ? null
+          : set(directive.name(), value);
     } finally {
       lock.unlock();
     }

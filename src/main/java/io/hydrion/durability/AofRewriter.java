@@ -153,11 +153,15 @@ public final class AofRewriter {
     return scheduled || (durability.isPending() && rdbSaver.isRunning());
   }
 
-  /** Waits until the initial rewrite of a newly enabled append log has completed or failed. */
+  /**
+   * Waits until the initial rewrite of a newly enabled append log has completed or failed, or a
+   * shutdown keeps it from starting.
+   */
   public void awaitLog() {
     while (durability.isIncomplete()
         && (isUnderWay() || durability.isPending())
-        && stats.failures == 0) {
+        && stats.failures == 0
+        && !rdbSaver.isSettled()) {
       LockSupport.parkNanos(WAIT_NANOS);
     }
   }

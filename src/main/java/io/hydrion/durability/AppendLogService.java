@@ -237,6 +237,21 @@ public final class AppendLogService implements AutoCloseable {
     }
   }
 
+  /**
+   * Blocks until the append log is complete and all changes so far are fsynced. Under {@code
+   * appendfsync no}, they need not be fsynced.
+   */
+  void sync() throws IOException {
+    aofRewriter.awaitLog();
+    journal.flush();
+    AppendLog current = log();
+    if (current == null
+        || isIncomplete()
+        || !(current.policy() == FsyncPolicy.NO ? current.failure() == null : current.sync())) {
+      throw new IOException("the append log cannot be written; see the server's log");
+    }
+  }
+
   // ---- startup and shutdown
 
   /**
@@ -321,7 +336,7 @@ public final class AppendLogService implements AutoCloseable {
     }
   }
 
-  private void startWithSnapshot() throws IOException {
+  void startWithSnapshot() throws IOException {
     wanted = true;
     if (!aofRewriter.rewrite()) {
       throw new IOException("The AOF cannot be started, see the server's log");

@@ -6,6 +6,7 @@ public record Persistence(
     SnapshotService snapshots,
     RdbSaver rdbSaver,
     AppendLogService durability,
+    AutomaticLog automaticLog,
     Quarantine quarantine) {
   /** The file by which a server locks its directory. */
   public static final String LOCK_FILE = "hydrion.lock";

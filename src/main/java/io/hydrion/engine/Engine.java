@@ -39,6 +39,7 @@ import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.MaxmemoryPolicy;
 import io.hydrion.durability.AppendLogService;
+import io.hydrion.durability.AutomaticLog;
 import io.hydrion.durability.DatasetLoader;
 import io.hydrion.durability.DatasetPurge;
 import io.hydrion.durability.Persistence;
@@ -340,11 +341,13 @@ public final class Engine implements AutoCloseable {
     SnapshotService snapshots =
         new SnapshotService(context, loading, context.budget()::used, runId);
     RdbSaver rdbSaver = new RdbSaver(context, snapshots, loading, runId);
+    AppendLogService log = new AppendLogService(context, executor, snapshots, rdbSaver, loading);
     return new Persistence(
         loading,
         snapshots,
         rdbSaver,
-        new AppendLogService(context, executor, snapshots, rdbSaver, loading),
+        log,
+        new AutomaticLog(context.settings(), context.disk(), log),
         new Quarantine(context, snapshots));
   }
 

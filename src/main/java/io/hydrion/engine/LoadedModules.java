@@ -5,6 +5,7 @@ import io.hydrion.cluster.agent.Watchdog;
 import io.hydrion.cluster.migration.MigratingStreams;
 import io.hydrion.command.CatalogChanges;
 import io.hydrion.command.server.DiskPurge;
+import io.hydrion.durability.AutomaticLog;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.context.ClientControls;
 import io.hydrion.execution.context.ServerData;
@@ -116,6 +117,11 @@ final class LoadedModules implements ModuleContext {
   @Override
   public CatalogChanges catalogChanges() {
     return engine.catalogChanges();
+  }
+
+  @Override
+  public AutomaticLog automaticLog() {
+    return engine.persistence.automaticLog();
   }
 
   @Override

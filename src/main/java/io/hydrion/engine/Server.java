@@ -287,6 +287,9 @@ public final class Server implements AutoCloseable {
     RespServer server = null;
     boolean listens = false;
     try {
+      if (keepsFiles) {
+        engine.persistence.automaticLog().open();
+      }
       engine.context.audit().start();
       server =
           new RespServer(
@@ -341,8 +344,9 @@ public final class Server implements AutoCloseable {
     try {
       if (isProcess || settings.isExplicit(DIR) || settings.isExplicit(APPENDONLY)) {
         engine.beginLoading();
-        boolean saves = isProcess || settings.isExplicit(SAVE);
+        boolean saves = isProcess || settings.isExplicit(DIR) || settings.isExplicit(SAVE);
         engine.persistence.durability().start(saves);
+        engine.persistence.automaticLog().start();
         engine.persistence.rdbSaver().enableSavePoints(saves);
       }
     } catch (IOException e) {

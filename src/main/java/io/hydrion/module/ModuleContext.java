@@ -6,6 +6,7 @@ import io.hydrion.cluster.migration.MigratingStreams;
 import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.command.CatalogChanges;
 import io.hydrion.command.server.DiskPurge;
+import io.hydrion.durability.AutomaticLog;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.context.ClientControls;
 import io.hydrion.execution.context.ServerData;
@@ -53,6 +54,9 @@ public interface ModuleContext {
    * {@code data().keyspace().catalog()}.
    */
   CatalogChanges catalogChanges();
+
+  /** Makes keys durable, for a feature that promises that. */
+  AutomaticLog automaticLog();
 
   /** Runs the commands that may compute for long, and keeps their cursors. */
   QueryRunner queries();

@@ -1,15 +1,12 @@
 package io.hydrion.replication;
 
-import static io.hydrion.config.Directives.CLUSTER_ACKS;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.MIN_REPLICAS_SYNC;
 import static io.hydrion.config.Directives.MIN_REPLICAS_SYNC_TIMEOUT;
 
 import io.hydrion.config.Settings;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.session.InternalSession;
 import io.hydrion.execution.session.PendingReplies;
-import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.util.Scheduler;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
@@ -30,7 +27,6 @@ public final class ReplicaAckTracker {
   private static final long CHECK_MILLIS_MAX = 100;
 
   private final Settings settings;
-  private final ServerFlags flags;
   private final Clock clock;
   private final Scheduler timers;
   private final Replicas replicas;
@@ -68,7 +64,6 @@ public final class ReplicaAckTracker {
 
   ReplicaAckTracker(ServerContext context, Replicas replicas) {
     settings = context.settings();
-    flags = context.flags();
     clock = context.clock();
     timers = context.timers();
     this.replicas = replicas;
@@ -128,39 +123,28 @@ public final class ReplicaAckTracker {
     }
   }
 
-  /** Whether writes have to wait for replicas just now. */
-  public boolean isWanted() {
-    return settings.get(MIN_REPLICAS_SYNC) > 0 || needsAll();
+  /** Whether writes of events wait for replicas. In a cluster they do, whatever its keys do. */
+  public boolean holdsEventWrites() {
+    return settings.get(MIN_REPLICAS_SYNC) > 0 || hasFailover();
   }
 
-  /** Whether a write that begins now may have to wait for replicas when it ends. */
-  public boolean mayBeWanted() {
-    return settings.get(MIN_REPLICAS_SYNC) > 0 || settings.get(CLUSTER_ENABLED);
-  }
-
-  private boolean needsAll() {
-    return (settings.get(CLUSTER_ENABLED) && settings.get(CLUSTER_ACKS).equals("in-sync"))
-        || flags.areReplicasLagging();
+  /** Whether an in-sync replica may take over by itself. */
+  public boolean hasFailover() {
+    return settings.get(CLUSTER_ENABLED);
   }
 
   /**
-   * Notifies the listener when replicas have acknowledged a replication offset, counting only
-   * replicas that have an event store.
+   * Notifies the listener when all in-sync replicas, and min-replicas-sync replicas that have an
+   * event store, have acknowledged a replication offset.
    */
   public void awaitEvents(long offset, Listener listener) {
-    boolean needsAll = needsAll();
     await(
         offset,
         () ->
-            (!needsAll || inSync.getAsLong() >= offset)
+            inSync.getAsLong() >= offset
                 && replicas.count(offset, r -> r.knowsEvents() ? r.acknowledged() : -1)
                     >= settings.get(MIN_REPLICAS_SYNC),
         listener);
-  }
-
-  /** Whether reads that belong to no connection have to wait for replicas just now. */
-  public boolean holdsReads() {
-    return flags.holds(InternalSession.SESSION, false);
   }
 
   /** Notifies the listener when all in-sync replicas have acknowledged a replication offset. */

@@ -130,6 +130,20 @@ class ClusterInSyncTest extends TwoNodes {
   }
 
   @Test
+  void events_waitForInSyncReplicas_althoughKeysDoNot() throws IOException {
+    Hydrion replica = addReplica(Map.of());
+    authority.propose(inSync(id(replica))).join();
+    assertThat(call(replica, "CLIENT PAUSE 600000 WRITE")).isEqualTo("OK");
+
+    assertThat(call(first, "EVENT.APPEND {b}orders paid")).startsWith("UNCONFIRMED");
+    assertThat(call(first, "EVENT.READ {b}orders")).startsWith("UNCONFIRMED");
+    assertThat(call(first, "GET b")).isEqualTo("1");
+
+    call(replica, "CLIENT UNPAUSE");
+    await().atMost(AWAIT_TIMEOUT).until(() -> call(first, "EVENT.READ {b}orders").contains("paid"));
+  }
+
+  @Test
   void asynchronousWrites_waitForAReplicaThatLags_untilItIsOutOfSync() {
     addSilentReplica(first);
     awaitReply(first, "SET b 1", "UNCONFIRMED");

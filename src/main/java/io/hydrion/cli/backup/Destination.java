@@ -2,6 +2,7 @@ package io.hydrion.cli.backup;
 
 import io.hydrion.module.timeseries.TimeSeries;
 import io.hydrion.persistence.rdb.RdbPayloads;
+import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.store.Partition;
 import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.util.ByteKey;
@@ -32,6 +33,11 @@ final class Destination {
    * request size limits.
    */
   private static final int PAYLOAD_MAX = 8 << 20;
+
+  private static final int WAIT_MILLIS = 1000;
+  private static final int POLL_MILLIS = 20;
+  private static final Pattern SNAPSHOT_RUNS =
+      Pattern.compile("ERR (Background save already|Another child process)");
 
   private static final Pattern LIBRARY_NAME = Pattern.compile("(?i)name=[\"']?(\\w+)");
 
@@ -263,6 +269,48 @@ final class Destination {
       if (limit > 0 && used - NodeClient.number(memory, "mem_not_counted_for_evict") > limit) {
         progress.say(node.address() + " is full: from now on, it evicts keys or refuses writes.");
       }
+    }
+  }
+
+  /** Waits until each target primary has its keys on the disk, if it is set to keep them there. */
+  void persist(CommandRouter router) throws IOException {
+    router.flush();
+    for (NodeClient node : router.primaries()) {
+      if (node.infoNumber("persistence", "aof_enabled") == 1) {
+        boolean isDone = isSet(node, "appendfsync", "no");
+        while (!isDone) {
+          isDone = NodeClient.list(node.call("WAITAOF", 1, 0, WAIT_MILLIS)).getFirst().equals(1L);
+          requireWritten(node, "aof_last_write_status");
+          requireWritten(node, "aof_last_bgrewrite_status");
+        }
+      } else if (!isSet(node, "save", "")) {
+        save(node);
+      }
+    }
+  }
+
+  private static void save(NodeClient node) throws IOException {
+    // A snapshot that is already running may lack keys.
+    while (node.attempt("BGSAVE") instanceof ReplyError error) {
+      if (!SNAPSHOT_RUNS.matcher(error.message()).lookingAt()) {
+        throw node.refusal("BGSAVE", error);
+      }
+      Progress.pause(POLL_MILLIS);
+    }
+    while (node.infoNumber("persistence", "rdb_bgsave_in_progress") == 1) {
+      Progress.pause(POLL_MILLIS);
+    }
+    requireWritten(node, "rdb_last_bgsave_status");
+  }
+
+  private static boolean isSet(NodeClient node, String directive, String value) throws IOException {
+    List<?> pair = NodeClient.list(node.attempt("CONFIG", "GET", directive));
+    return !pair.isEmpty() && NodeClient.text(pair.getLast()).equals(value);
+  }
+
+  private static void requireWritten(NodeClient node, String status) throws IOException {
+    if (!"ok".equals(node.fields("INFO", "persistence").get(status))) {
+      throw new TransferException(node.address + " cannot write its keys to disk: see its log");
     }
   }
 

@@ -97,6 +97,7 @@ public final class LiveImport implements Closeable {
       compared = watch(destination, idleSeconds * 1000L);
       try (CommandRouter to = destination.newRouter(client -> {})) {
         destination.stores.finish(to);
+        destination.persist(to);
       }
     } catch (IOException e) {
       followers.forEach(ShardFollower::close);

@@ -149,6 +149,7 @@ public final class Restore {
         }
         destination.stores.suspendOwn(router, databases);
         new Sender(destination, router, allowsEviction).sendAll();
+        destination.persist(router);
         restoredGroups =
             groups.isEmpty() ? 0 : Destination.groups(router.client(router.map().owner(0)));
       } catch (IOException e) {

@@ -6,17 +6,20 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
 import io.hydrion.cli.ImportTool;
 import io.hydrion.cli.Main;
 import io.hydrion.cluster.Certificates;
 import io.hydrion.cluster.TwoNodes;
 import io.hydrion.cluster.topology.LocalQuorum;
 import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.config.Config;
 import io.hydrion.persistence.rdb.ContentTypes;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.persistence.wal.WalDirectory;
 import io.hydrion.testing.FullDisk;
 import io.hydrion.testing.Integration;
+import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.testing.TestGroup;
 import io.hydrion.testing.TestKeys;
@@ -41,6 +44,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
@@ -116,6 +120,24 @@ class BackupTest extends Deployments {
 
   private void restoreInto(Deployment target) throws IOException {
     new Restore(new FileDisk(), null, folder(), progress()).into(target, UserRules.Mode.ADD, false);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"save, 3600 1", "appendonly, yes"})
+  void restoredKeys_surviveAPowerCut(String directive, String value) throws Exception {
+    Hydrion source = server();
+    call(source, "SET a 1");
+    backUp(deployment(source.port()));
+    SimulatedDisk disk = new SimulatedDisk(new Random(1));
+    Config config = KeptServers.config(directory, directive, value);
+    SimulatedDisk crashed;
+    try (Hydrion target = TestServers.start(config, disk)) {
+      restoreInto(deployment(target.port()));
+      crashed = disk.afterPowerCut();
+    }
+    try (Hydrion target = TestServers.start(config, crashed)) {
+      assertThat(call(target, "GET a")).isEqualTo("1");
+    }
   }
 
   @Test

@@ -195,7 +195,12 @@ final class GroupCommands {
     String group = name(request, 1);
     String consumer = name(request, 2);
     long[] positions = positions(request, request.argc());
-    replyCount(request, (groups, caller) -> groups.acknowledge(caller, group, consumer, positions));
+    replyCount(
+        request,
+        (groups, caller) -> {
+          service.syncKeys();
+          return groups.acknowledge(caller, group, consumer, positions);
+        });
   }
 
   private void extend(Request request, RespWriter out) {

@@ -118,7 +118,7 @@ public final class EventReplication implements ReplicatedState {
    * retries. A conflict reveals a stream's state, so it waits like a read.
    */
   private CompletableFuture<AppendResult> confirm(CompletableFuture<AppendResult> written) {
-    if (!replication.ackTracker().mayBeWanted()) {
+    if (!replication.ackTracker().holdsEventWrites()) {
       return written;
     }
     return written
@@ -126,7 +126,7 @@ public final class EventReplication implements ReplicatedState {
             failure ->
                 failure instanceof AppendException refusal
                         && CONFLICTS.contains(refusal.reason())
-                        && replication.ackTracker().holdsReads()
+                        && holdsReads()
                     ? whenInSync()
                         .thenCompose(
                             isConfirmed ->
@@ -137,9 +137,13 @@ public final class EventReplication implements ReplicatedState {
         .thenCompose(this::whenConfirmed);
   }
 
+  private boolean holdsReads() {
+    return replication.ackTracker().hasFailover() && replication.link() == null;
+  }
+
   /** Blocks until no failover can lose what a reader has just found in the store. */
   private void confirmRead(EventStore store) {
-    if (replication.ackTracker().holdsReads()) {
+    if (holdsReads()) {
       if (!hasReached(store.end())) {
         // Events become readable just before they are propagated.
         new StoreReplication(store).awaitEnd();
@@ -162,10 +166,6 @@ public final class EventReplication implements ReplicatedState {
   }
 
   private CompletableFuture<AppendResult> whenConfirmed(AppendResult where) {
-    // Ask only now: the replicas may have fallen behind, or taken over, while the disk was busy.
-    if (!replication.ackTracker().isWanted()) {
-      return CompletableFuture.completedFuture(where);
-    }
     CompletableFuture<AppendResult> result = new CompletableFuture<>();
     replication
         .ackTracker()

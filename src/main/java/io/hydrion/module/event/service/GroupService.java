@@ -14,6 +14,7 @@ import io.hydrion.module.event.segment.DiskHealth;
 import io.hydrion.module.event.store.EventStore;
 import io.hydrion.module.event.store.GroupLog;
 import io.hydrion.util.Bytes;
+import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -102,6 +103,14 @@ public final class GroupService {
           .every(WAKE_MILLIS, () -> Objects.requireNonNull(opened).groups.wakeDue());
     }
     return groups;
+  }
+
+  /**
+   * Blocks until the keys that workers have written are durable. This precedes an acknowledgement,
+   * so that no crash leaves a group ahead of its workers' keys.
+   */
+  public void syncKeys() throws IOException {
+    context.automaticLog().sync();
   }
 
   /** The estimated memory of all groups, in bytes. */

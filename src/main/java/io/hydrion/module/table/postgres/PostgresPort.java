@@ -36,6 +36,10 @@ public final class PostgresPort {
     this.context = context;
     this.resolver = resolver;
     this.allowsCleartext = allowsCleartext;
+    if (settings().get(CLUSTER_ENABLED)) {
+      // A node also runs the statements that other nodes forward, which look like any command.
+      context.automaticLog().requireAtStart();
+    }
   }
 
   /** Serves a client until its connection ends. */

@@ -41,7 +41,7 @@ final class PostgresSession implements AutoCloseable {
     this.channel = channel;
     this.executor = executor;
     this.settings = settings;
-    transaction = new TransactionBlock(client, settings);
+    transaction = new TransactionBlock(client, executor, settings);
   }
 
   /** Runs a portal's statement, unless it has run already. */

@@ -84,8 +84,12 @@ final class QueryProtocol {
   private void ready() {
     TransactionBlock transaction = session.transaction;
     if (!transaction.isOpen()) {
-      transaction.end();
       session.closePortals(false);
+      try {
+        transaction.end();
+      } catch (PostgresException e) {
+        channel.error(e, null);
+      }
     }
     session.settings.report(channel);
     channel.begin('Z').int8(transaction.hasFailed() ? 'E' : transaction.isOpen() ? 'T' : 'I').end();
@@ -129,7 +133,12 @@ final class QueryProtocol {
           PostgresException.NOT_SUPPORTED,
           "there is no JSONB, which would reformat the text: pass the parameter as a text");
     }
-    session.addStatement(name, new PreparedSql(statements.getFirst(), types));
+    PreparedSql statement = new PreparedSql(statements.getFirst(), types);
+    if (!name.isEmpty() && statement.kind != PreparedSql.Kind.SESSION) {
+      // A wrong statement must not take the name. Checking a copy leaves the types open.
+      session.executor.describe(new PreparedSql(statement.text, types));
+    }
+    session.addStatement(name, statement);
     channel.begin('1').end();
   }
 

@@ -18,6 +18,8 @@ import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.server.BlockingConnection;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.io.OsErrors;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -205,6 +207,19 @@ final class SqlExecutor {
   /** Runs a change, and returns a number of rows, OK, or null if there was nothing to do. */
   @Nullable Object change(PreparedSql statement, List<BoundValue> values) {
     return sql(statement, keys(statement), values);
+  }
+
+  /** Blocks until the changes that this node has made are durable. */
+  void sync() {
+    try {
+      if (port.context.replication().link() == null) {
+        port.context.automaticLog().sync();
+      }
+    } catch (IOException e) {
+      throw new PostgresException(
+          PostgresException.COMPLETION_UNKNOWN,
+          "the changes are made, but not on the disk: " + OsErrors.text(e));
+    }
   }
 
   /** Runs a query. The caller must close the result. */

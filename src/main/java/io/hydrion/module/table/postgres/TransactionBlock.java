@@ -30,6 +30,7 @@ final class TransactionBlock {
   }
 
   private final BlockingConnection client;
+  private final SqlExecutor executor;
   private final SessionSettings settings;
 
   /** The savepoints, of which the first stands for BEGIN. Empty outside a block. */
@@ -40,8 +41,9 @@ final class TransactionBlock {
 
   private boolean hasFailed;
 
-  TransactionBlock(BlockingConnection client, SessionSettings settings) {
+  TransactionBlock(BlockingConnection client, SqlExecutor executor, SessionSettings settings) {
     this.client = client;
+    this.executor = executor;
     this.settings = settings;
   }
 
@@ -89,12 +91,19 @@ final class TransactionBlock {
     }
   }
 
-  /** Ends the block, or the implicit transaction of statements that were sent together. */
+  /**
+   * Ends the block, or the implicit transaction of statements that were sent together, and waits
+   * until its changes are durable. It ends even if this throws.
+   */
   void end() {
+    boolean hadChanges = hasChanges();
     truncate(0);
     settings.endTransaction();
     changes = 0;
     hasFailed = false;
+    if (hadChanges) {
+      executor.sync();
+    }
   }
 
   /** Ends the block, even if this throws. */

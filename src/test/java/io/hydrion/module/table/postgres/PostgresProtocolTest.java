@@ -69,6 +69,14 @@ class PostgresProtocolTest extends PostgresFixture {
   }
 
   @Test
+  void parseThatFails_leavesItsNameFree() throws IOException {
+    for (String sql : List.of("SELECT * FROM missing", "SELECT FROM FROM", "INSERT INTO t")) {
+      assertThat(client.send('P', "q", sql, NONE).send('D', 'S', "q").sync()).matches("E42... ZI");
+    }
+    assertThat(client.send('P', "q", "SELECT n FROM t", NONE).sync()).isEqualTo("1 ZI");
+  }
+
+  @Test
   void extendedQuery_describesLimitsRowsAndSkipsAfterAnError() throws IOException {
     client.send('P', "q", "SELECT n FROM t WHERE s IS DISTINCT FROM $1", NONE).send('D', 'S', "q");
     client.send('B', "p", "q", NONE, ONE, 1, 'z', NONE).send('E', "p", 2).send('E', "p", 2);
