@@ -35,18 +35,37 @@ class LinearWorkTest extends CommandTest {
       play("FT.CREATE i" + i + " SCHEMA t TAG");
     }
     play("HSET fits t " + "a,".repeat(600_000 / 32));
-    play("HSET large t " + "a,".repeat(600_000 / 32 + 1));
     assertThat(play("FT.SEARCH i0 * NOCONTENT")).isEqualTo("[1, fits]");
+    play("HSET large t " + "a,".repeat(600_000 / 32 + 1));
+    assertThat(play("FT.SEARCH i0 * NOCONTENT")).contains("lacks the document 'large'");
     assertThat(play("FT.INFO i0")).contains("divided by 16 because its key is in many indexes");
   }
 
   @Test
-  void documentWithACostlyFilter_isLeftOutAndCounted() {
+  void documentWithACostlyFilter_failsQueriesUntilItIsGone() {
     play("FT.CREATE i FILTER !contains(@a,@b) SCHEMA t TAG");
     play("HSET cheap t x a " + "a".repeat(200_000) + " b b");
     play("HSET costly t x a " + "a".repeat(200_000) + " b " + "a".repeat(100_000) + "b");
-    assertThat(play("FT.SEARCH i * NOCONTENT")).isEqualTo("[1, cheap]");
+    for (String query : new String[] {"FT.SEARCH i *", "FT.AGGREGATE i *", "FT.TAGVALS i t"}) {
+      assertThat(play(query)).contains("lacks the document 'costly'", "The FILTER is too costly");
+    }
     assertThat(play("FT.INFO i")).contains("The FILTER is too costly");
+    play("DEL costly");
+    assertThat(play("FT.SEARCH i * NOCONTENT")).isEqualTo("[1, cheap]");
+  }
+
+  @Test
+  void costlyGlobPattern_isAnErrorRatherThanAMismatch() {
+    String name = "c".repeat(5_000) + "a";
+    String pattern = "*[" + "b".repeat(3_000) + "a]";
+    play("HSET " + name + " " + name + " 1");
+    play("SADD set " + name);
+    for (String command :
+        new String[] {
+          "KEYS ", "SCAN 0 COUNT 100000 MATCH ", "HSCAN " + name + " 0 MATCH ", "SSCAN set 0 MATCH "
+        }) {
+      assertThat(play(command + pattern)).contains("the pattern is too costly");
+    }
   }
 
   @Test

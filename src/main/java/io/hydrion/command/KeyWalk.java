@@ -44,6 +44,12 @@ public final class KeyWalk {
   /** The cost of one disk read against a key scan's work limit, where visiting a key costs 1. */
   public static final int DISK_READ = 64;
 
+  /**
+   * In a sharded cluster, a step may exceed its work limit by this much to finish its slot. It then
+   * sees all or nothing of each transaction.
+   */
+  private static final int SLOT_WORK_MAX = 64 * STEP;
+
   /*
    * From the lowest bits up, a cursor holds the slot, a fingerprint of the hash seed, and a 32-bit
    * bucket. The fingerprint is needed because a bucket is meaningless on another node or after a
@@ -235,7 +241,7 @@ public final class KeyWalk {
       BooleanSupplier wantsMore =
           () -> {
             reader.work += bucketWork;
-            return reader.work < until;
+            return reader.work < until + (cluster == null ? 0 : SLOT_WORK_MAX);
           };
       while (reader.work < until && goesOn() && keyspace.shardIndexOfSlot(slot) == shard) {
         if (partition == null || partition.slotSize(slot) == 0) {

@@ -1,11 +1,15 @@
 package io.hydrion.command;
 
+import io.hydrion.protocol.CommandError;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Glob;
 import java.nio.ByteBuffer;
 
 /** The glob pattern of KEYS or of a MATCH option; without one everything matches. */
 public final class MatchPattern {
+  public static final String TOO_COSTLY =
+      "ERR the pattern is too costly for a string of this length";
+
   private byte[] pattern = Bytes.EMPTY;
   private int offset;
   private int length;
@@ -19,8 +23,17 @@ public final class MatchPattern {
     matchesAll = len == 1 && a[off] == '*';
   }
 
+  /** Whether a string matches; throws a {@link CommandError} if it is too costly to tell. */
   public boolean matches(ByteBuffer a, int off, int len) {
-    return matchesAll || Glob.matches(pattern, offset, length, a, off, len);
+    return matchesAll || isMatch(Glob.match(pattern, offset, length, a, off, len, false));
+  }
+
+  /** Whether an outcome is a match; throws a {@link CommandError} if that is unknown. */
+  public static boolean isMatch(Glob.Outcome outcome) {
+    if (outcome == Glob.Outcome.TOO_COSTLY) {
+      throw new CommandError(TOO_COSTLY);
+    }
+    return outcome == Glob.Outcome.MATCH;
   }
 
   /** Whether the pattern can match more than one string. */

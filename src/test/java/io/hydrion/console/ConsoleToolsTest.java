@@ -54,10 +54,11 @@ class ConsoleToolsTest extends ConsoleFixture {
         .startsWith("[\n{\"n\":9007199254740993,\"s\":\"a,\\\"b\\\"\",\"b\":null},\n")
         .endsWith("{\"n\":1,\"s\":\"x\",\"b\":true}\n]\n");
 
-    call("RPUSH", "list", "\377", "b");
+    call("RPUSH", "list", "\377", "=1+1", "-1+A1", "@A1", "-1.5", "a;=1");
     browser.click("Commands");
     browser.type("Command", "lrange list 0 -1" + Keys.ENTER);
-    assertThat(browser.download("Save as CSV", folder, "result.csv")).isEqualTo("\377\r\nb\r\n");
+    assertThat(browser.download("Save as CSV", folder, "result.csv"))
+        .isEqualTo("\377\r\n'=1+1\r\n'-1+A1\r\n'@A1\r\n-1.5\r\n\"a;=1\"\r\n");
   }
 
   @Test

@@ -56,6 +56,9 @@ class DiskPurgeTest {
     {"EVENT.APPEND deleted gone-event", "EVENT.APPEND events kept"},
     {"EVENT.APPEND deleted x TYPE gone-type", "PING"},
     {"EVENT.SNAPSHOT SAVE deleted 0 gone-with-stream", "EVENT.DELETE deleted"},
+    {"EVENT.APPEND gone-stream x", "EVENT.DELETE gone-stream"},
+    {"EVENT.APPEND again x ID gone-id", "EVENT.DELETE again"},
+    {"EVENT.APPEND again x TYPE gone-too", "EVENT.APPEND again kept"},
     {"EVENT.SNAPSHOT SAVE events 0 gone-snapshot", "EVENT.SNAPSHOT SAVE events 0 kept"}
   };
 
@@ -167,7 +170,7 @@ class DiskPurgeTest {
     try (Hydrion server = start(settings)) {
       assertKept(server);
       assertThat(run(server, "GET later")).isEqualTo("1");
-      assertThat(run(server, "EVENT.INFO deleted")).contains("events", "3");
+      assertThat(run(server, "EVENT.INFO deleted")).contains("events, 1", "next-version, 1");
     }
   }
 
@@ -293,6 +296,21 @@ class DiskPurgeTest {
     for (Path directory : List.of(data, other)) {
       assertThat(DataFiles.with(directory, "later")).contains("hydrion.backlog");
       assertThat(DataFiles.with(directory, "gone-")).isEmpty();
+    }
+  }
+
+  @Test
+  void deletedStream_isForgottenOnceNoConsumerGroupRefersToIt() throws IOException {
+    try (Hydrion server = start("appendonly", "no")) {
+      succeed(server, "EVENT.APPEND gone-stream x", "EVENT.GROUP CREATE g", "EVENT.READGROUP g w");
+      succeed(server, "EVENT.DELETE gone-stream", "DISK.PURGE");
+      assertThat(run(server, "EVENT.APPEND gone-stream y")).endsWith(", 1]");
+      succeed(server, "EVENT.ACK g w 0", "EVENT.DELETE gone-stream", "DISK.PURGE");
+      assertThat(DataFiles.with(data, "gone-stream")).isEmpty();
+    }
+    try (Hydrion server = start("appendonly", "no")) {
+      assertThat(run(server, "EVENT.APPEND gone-stream anew")).endsWith(", 0]");
+      assertThat(run(server, "EVENT.READGROUP g w")).contains("anew");
     }
   }
 

@@ -3,6 +3,7 @@ package io.hydrion.command.array;
 import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 
+import io.hydrion.command.MatchPattern;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.RequestMemory;
@@ -46,9 +47,6 @@ public final class ArraySearch {
    * few milliseconds.
    */
   private static final long COMPARED_MAX = 10_000_000;
-
-  private static final String TOO_COSTLY =
-      "ERR the pattern is too costly for a string of this length";
 
   private static final int BYTES_PER_STEP = 8;
 
@@ -227,11 +225,7 @@ public final class ArraySearch {
   }
 
   private boolean matchesGlob(ByteBuffer a, int off, int len, byte[] pattern) {
-    Glob.Outcome outcome = Glob.match(pattern, 0, pattern.length, a, off, len, ignoresCase);
-    if (outcome == Glob.Outcome.TOO_COSTLY) {
-      throw new CommandError(TOO_COSTLY);
-    }
-    return outcome == Glob.Outcome.MATCH;
+    return MatchPattern.isMatch(Glob.match(pattern, 0, pattern.length, a, off, len, ignoresCase));
   }
 
   private boolean isIn(ByteBuffer a, int off, int len, byte[] wanted) {
@@ -249,7 +243,7 @@ public final class ArraySearch {
         }
         compared += same;
         if (compared > COMPARED_MAX) {
-          throw new CommandError(TOO_COSTLY);
+          throw new CommandError(MatchPattern.TOO_COSTLY);
         }
       }
     }

@@ -85,7 +85,7 @@ public final class HttpErrors {
     }
     if (isGrpc(context.request())) {
       sendToGrpc(context.response(), status, text);
-    } else {
+    } else if (!ServerSentEvents.askToRetry(context, status, text)) {
       send(context.response(), status, text);
     }
   }

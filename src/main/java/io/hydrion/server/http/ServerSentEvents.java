@@ -13,6 +13,7 @@ import java.util.function.BooleanSupplier;
  * closing a quiet stream and reveal clients that have gone.
  */
 public final class ServerSentEvents {
+  private static final String CONTENT_TYPE = "text/event-stream";
   private static final String HEARTBEAT = ":\n\n";
 
   private ServerSentEvents() {}
@@ -28,7 +29,7 @@ public final class ServerSentEvents {
     HttpClientConnection.of(context.request()).expectNoEnd();
     response
         .setChunked(true)
-        .putHeader("content-type", "text/event-stream")
+        .putHeader("content-type", CONTENT_TYPE)
         .putHeader("cache-control", "no-cache");
     if (context.request().version() != HttpVersion.HTTP_1_0) {
       response.writeHead();
@@ -47,5 +48,32 @@ public final class ServerSentEvents {
               }
             });
     context.addEndHandler(any -> vertx.cancelTimer(timer));
+  }
+
+  /**
+   * Tells a browser's EventSource of a passing failure. It gives up on any status but 200, and
+   * reconnects after a response that ends.
+   *
+   * @return false if the failure is final or the client is another kind; nothing is sent then
+   */
+  public static boolean askToRetry(RoutingContext context, int status, String error) {
+    HttpServerResponse response = context.response();
+    if ((status != 429 && status != 503)
+        || !CONTENT_TYPE.equals(context.request().getHeader("accept"))
+        || response.headWritten()) {
+      return false;
+    }
+    response.putHeader("content-type", CONTENT_TYPE).putHeader("cache-control", "no-cache");
+    endWithError(response, error, false);
+    return true;
+  }
+
+  /** Ends a response with an error event, which says whether the client should stop retrying. */
+  public static void endWithError(HttpServerResponse response, String error, boolean isFinal) {
+    if (!response.ended() && !response.closed()) {
+      OutputBuffer event = new OutputBuffer(error.length() + 64);
+      event.add("event: error\ndata: {\"error\":").string(error);
+      response.end(event.add(",\"final\":" + isFinal + "}\n\n").toBuffer());
+    }
   }
 }

@@ -30,6 +30,9 @@ public final class Glob {
    */
   private static final long STEPS_MAX = 10_000_000;
 
+  /** The work that each byte of the text adds to the limit, so that simple patterns never fail. */
+  private static final long STEPS_PER_BYTE = 8;
+
   /** The result of {@link #match}. */
   public enum Outcome {
     MATCH,
@@ -99,7 +102,7 @@ public final class Glob {
         }
         next = matchOne(pattern, p, patternEnd, Buffers.get(text, t), ignoresCase);
         steps += Math.max(next, ~next) - p + 1;
-        if (steps > STEPS_MAX) {
+        if (steps > STEPS_MAX + STEPS_PER_BYTE * length) {
           return Outcome.TOO_COSTLY;
         }
       }

@@ -68,6 +68,11 @@ class GlobTest {
   }
 
   @Test
+  void simplePattern_matchesATextOfAnyLength() {
+    assertThat(matches("*end", "c".repeat(6_000_000) + "end")).isTrue();
+  }
+
+  @Test
   void matches_randomPatterns_agreesWithTheNaiveMatcher() {
     long seed = TestSeed.get();
     Random random = new Random(seed);

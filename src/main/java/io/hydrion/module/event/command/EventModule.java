@@ -99,7 +99,7 @@ public final class EventModule implements ServerModule {
         .register(MemoryBudget.Part.EVENTS, () -> events.indexMemory() + groups.memory());
     context.data().budget().register(MemoryBudget.Part.APPENDS, events::appendsMemory);
     context.environment().timers().every(RETRY_MILLIS, () -> retryOpen(context, events));
-    context.onPurge(events::purge);
+    context.onPurge(() -> events.purge(groups::compact));
     context.onClientReset(events.subscriptions()::forget);
     context.onClose(events::close);
   }

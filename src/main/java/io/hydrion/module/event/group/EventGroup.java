@@ -145,6 +145,11 @@ final class EventGroup {
     wake();
   }
 
+  /** Submits all of the current state, which frees the earlier records, even on a full disk. */
+  void compact(GroupState current) {
+    log.write(current.save(true), true, true);
+  }
+
   void destroy() {
     log.write(Bytes.EMPTY, true, true);
     state = null;

@@ -521,6 +521,28 @@ public final class EventGroups {
     return statuses(caller, findAll());
   }
 
+  /**
+   * Returns the event streams that groups refer to.
+   *
+   * @param rewrites whether to save each group anew, so that no earlier record of it is needed
+   */
+  public Set<String> compact(boolean rewrites) throws IOException {
+    Set<String> streams = new HashSet<>();
+    for (EventGroup group : findAll().values()) {
+      streams.addAll(
+          group.confirmed(
+              state -> {
+                if (state == null) {
+                  return Set.<String>of();
+                } else if (rewrites && !group.isDamaged()) {
+                  group.compact(state);
+                }
+                return state.passedVersions().keySet();
+              }));
+    }
+    return streams;
+  }
+
   private List<GroupStatus> statuses(Caller caller, Map<String, EventGroup> wanted)
       throws IOException {
     List<GroupStatus> all = new ArrayList<>();

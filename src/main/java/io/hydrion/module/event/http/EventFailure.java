@@ -5,6 +5,7 @@ import io.hydrion.module.event.client.AppendErrors;
 import io.hydrion.module.event.segment.DiskHealth;
 import io.hydrion.server.http.HttpErrors;
 import io.hydrion.server.http.OutputBuffer;
+import io.hydrion.server.http.ServerSentEvents;
 import io.hydrion.util.text.Printable;
 import io.vertx.core.MultiMap;
 import io.vertx.core.http.HttpServerResponse;
@@ -112,17 +113,10 @@ record EventFailure(
         .end(body.add('}').toBuffer());
   }
 
-  /**
-   * Ends a server-sent events response with an error event, which gives the reason and says whether
-   * the client should stop retrying.
-   */
+  /** Ends a server-sent events response with an error event. */
   void sendAsEvent(HttpServerResponse response) {
-    if (!response.ended() && !response.closed()) {
-      boolean isFinal = httpStatus < 429 || grpcStatus == GrpcStatus.DATA_LOSS;
-      OutputBuffer event = new OutputBuffer(text.length() + 64);
-      event.add("event: error\ndata: {\"error\":").string(text);
-      response.end(event.add(",\"final\":" + isFinal + "}\n\n").toBuffer());
-    }
+    ServerSentEvents.endWithError(
+        response, text, httpStatus < 429 || grpcStatus == GrpcStatus.DATA_LOSS);
   }
 
   /** Ends a call; the text includes the current version where relevant. */

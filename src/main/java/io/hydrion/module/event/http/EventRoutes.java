@@ -183,7 +183,10 @@ public final class EventRoutes implements Routes {
             context,
             (result, failure) -> {
               if (failure != null) {
-                EventFailure.of(failure).send(context.response());
+                EventFailure why = EventFailure.of(failure);
+                if (!ServerSentEvents.askToRetry(context, why.httpStatus(), why.text())) {
+                  why.send(context.response());
+                }
               } else if (!context.response().closed()) {
                 next.accept(result);
               }

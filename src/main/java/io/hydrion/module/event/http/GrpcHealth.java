@@ -6,6 +6,8 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
 import io.hydrion.module.event.proto.EventMessages;
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
 import io.vertx.grpc.common.GrpcStatus;
 import io.vertx.grpc.health.v1.HealthCheckRequest;
 import io.vertx.grpc.health.v1.HealthCheckResponse;
@@ -18,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The standard gRPC health service. Vert.x's implementation leaks the service names that clients
- * have watched. This one keeps no state, so a Watch call gets only the initial status.
+ * have watched. Here, a Watch call has only a timer, which ends with it.
  */
 final class GrpcHealth {
   static final ServiceDescriptor SERVICE =
@@ -31,6 +33,9 @@ final class GrpcHealth {
           EventMessages.service().getFullName(),
           SERVICE.getFullName(),
           "grpc.reflection.v1.ServerReflection");
+
+  /** How often a Watch call looks for a change. */
+  private static final long WATCH_MILLIS = 200;
 
   private final Supplier<@Nullable String> unavailable;
 
@@ -55,7 +60,7 @@ final class GrpcHealth {
     }
     boolean isKnown = SERVING.contains(parse(HealthCheckRequest.parser(), message).getService());
     if (method.isServerStreaming()) {
-      call.write(status(isKnown).toByteArray());
+      new Watch(call, isKnown).start();
     } else if (isKnown) {
       call.end(status(true).toByteArray());
     } else {
@@ -69,5 +74,33 @@ final class GrpcHealth {
     return HealthCheckResponse.newBuilder()
         .setStatus(isKnown ? known : ServingStatus.SERVICE_UNKNOWN)
         .build();
+  }
+
+  /** Sends the status, and then each change. A client that does not read gets only the latest. */
+  private final class Watch {
+    private final GrpcCall call;
+    private final boolean isKnown;
+    private @Nullable HealthCheckResponse told;
+    private Future<Void> sent = Future.succeededFuture();
+
+    Watch(GrpcCall call, boolean isKnown) {
+      this.call = call;
+      this.isKnown = isKnown;
+    }
+
+    void start() {
+      report();
+      Vertx vertx = Vertx.currentContext().owner();
+      long timer = vertx.setPeriodic(WATCH_MILLIS, any -> report());
+      call.exchange.onEnd(() -> vertx.cancelTimer(timer));
+    }
+
+    private void report() {
+      HealthCheckResponse now = status(isKnown);
+      if (sent.succeeded() && !now.equals(told)) {
+        told = now;
+        sent = call.write(now.toByteArray());
+      }
+    }
   }
 }

@@ -348,6 +348,22 @@ public final class EventIndex {
   }
 
   /**
+   * Merges the index files into one, if it can hold their positions. A rebuild then cannot combine
+   * the entries of an earlier file with an event log from which their stream has been erased.
+   */
+  public void mergeAll() throws IOException {
+    fileLock.lock();
+    try {
+      int count = (int) parts.stream().takeWhile(IndexFile.class::isInstance).count();
+      if (count > 1 && parts.get(count - 1).end() <= Integer.MAX_VALUE) {
+        replace(0, count);
+      }
+    } finally {
+      fileLock.unlock();
+    }
+  }
+
+  /**
    * Merges index files while there are enough of similar size. Returns the last file's new position
    * in the list of index parts.
    */

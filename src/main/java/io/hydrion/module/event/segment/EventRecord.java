@@ -10,6 +10,7 @@ import io.hydrion.util.io.FormatVersion;
 import io.hydrion.util.io.NewerFormatException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,6 +42,12 @@ public final class EventRecord {
 
   /** The maximum length of an event's ID, type, metadata or stream name, in bytes. */
   public static final int TEXT_MAX = 0xffff;
+
+  /**
+   * The stream of a record that only keeps its position taken. It is not UTF-8, so no client can
+   * name it.
+   */
+  private static final byte[] NO_STREAM = {(byte) 0xff};
 
   private static final int HEAD = 32;
   private static final int CONTINUED = 1;
@@ -322,6 +329,23 @@ public final class EventRecord {
     return idLength() > 0;
   }
 
+  /** Whether this record has nothing left but its position; see {@link #putBlank}. */
+  public boolean isBlank() {
+    return isOf(NO_STREAM);
+  }
+
+  /** Whether another store's record is the same as this one, as far as purges have left them. */
+  public boolean isSameAs(Kind kind, long version, long timeMillis, byte[] stream, byte[] id) {
+    boolean lacksId =
+        (kind() == Kind.ERASED && !hasId()) || (kind == Kind.ERASED && id.length == 0);
+    return isBlank()
+        || Arrays.equals(stream, NO_STREAM)
+        || (version() == version
+            && timeMillis() == timeMillis
+            && isOf(stream)
+            && (lacksId || hasId(id)));
+  }
+
   public Digest stream(Digest seed) {
     return Digest.of(a, at + HEAD, streamLength(), seed);
   }
@@ -368,15 +392,22 @@ public final class EventRecord {
   }
 
   /** Rewrites the record without type, metadata and data; returns the index after it. */
-  public int putErased(byte[] to, int from) {
+  public int putErased(byte[] to, int from, boolean keepsId) {
     int payload = from + WalDirectory.RECORD_HEAD;
-    int kept = HEAD + streamLength() + idLength();
+    int kept = HEAD + streamLength() + (keepsId ? idLength() : 0);
     System.arraycopy(a, at, to, payload, kept);
     to[payload] = (kind().isOfSnapshots() ? Kind.NO_SNAPSHOT : Kind.ERASED).code;
     to[payload + 1] = (byte) (a[at + 1] & MOVED);
+    Bytes.putShort(to, payload + 2, keepsId ? idLength() : 0);
     Bytes.putShort(to, payload + 4, 0);
     putHead(to, from, kept);
     return payload + kept;
+  }
+
+  /** Writes a record without effect at this one's position; returns the index after it. */
+  public int putBlank(byte[] to, int from) {
+    AppendResult where = new AppendResult(position(), 0, false);
+    return put(to, from, Kind.RESET, where, 0, new Content(NO_STREAM, Bytes.EMPTY), false);
   }
 
   /** Writes the record as it is; returns the index after it. */

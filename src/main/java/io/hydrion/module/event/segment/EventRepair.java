@@ -254,12 +254,12 @@ public final class EventRepair implements Closeable {
         boolean hasMore = cursor.nextWhole();
         for (EventRecord each :
             replacements.subMap(from, hasMore ? cursor.position() : to).values()) {
-          rewrite.add(each, false);
+          rewrite.add(each, SegmentRewrite.Verdict.KEPT);
         }
         if (!hasMore) {
           break;
         }
-        rewrite.add(cursor.record(), false);
+        rewrite.add(cursor.record(), SegmentRewrite.Verdict.KEPT);
       }
       rewrite.finish(to);
     }

@@ -32,15 +32,34 @@ public final class SegmentRewrite implements Closeable {
     out = disk.create(directory.resolve(TEMPORARY));
   }
 
-  /** Adds the next record, as it is or {@link EventRecord#putErased erased}. */
-  public void add(EventRecord record, boolean isErased) throws IOException {
+  /** What a rewrite does with a record. */
+  public enum Verdict {
+    KEPT,
+    /** See {@link EventRecord#putErased}. */
+    ERASED,
+    ERASED_WITH_ID,
+    /** See {@link EventRecord#putBlank}. */
+    BLANKED,
+    DROPPED
+  }
+
+  /** Adds what is left of the next record. */
+  public void add(EventRecord record, Verdict verdict) throws IOException {
+    if (verdict == Verdict.DROPPED) {
+      return;
+    }
     if (record.size() > buffer.length - to) {
       out.write(buffer, 0, to);
       to = 0;
       buffer = record.size() > buffer.length ? EventCopies.resized(buffer, record.size()) : buffer;
     }
     made.offsets().add((int) (record.position() - made.first()), (int) out.size() + to);
-    to = isErased ? record.putErased(buffer, to) : record.put(buffer, to);
+    to =
+        switch (verdict) {
+          case KEPT -> record.put(buffer, to);
+          case ERASED, ERASED_WITH_ID -> record.putErased(buffer, to, verdict == Verdict.ERASED);
+          case BLANKED, DROPPED -> record.putBlank(buffer, to);
+        };
   }
 
   /**

@@ -66,6 +66,9 @@ public final class EventPoll implements AutoCloseable {
       poll.next = StoreReads.start(store, options.which, true).which();
     }
     try {
+      if (options.waits) {
+        StoreReads.requireReached(store, poll.next);
+      }
       poll.read(store);
       return poll;
     } catch (IOException | RuntimeException e) {
@@ -101,6 +104,9 @@ public final class EventPoll implements AutoCloseable {
     events
         .call(
             store -> {
+              if (next.stream() != null) { // a purge may have made it begin again
+                StoreReads.requireReached(store, next);
+              }
               read(store);
               return true;
             })
@@ -118,7 +124,10 @@ public final class EventPoll implements AutoCloseable {
             && end.from() != told.from()
             && end.from() >= 0
             && found.size() < options.count;
-    return options.withCheckpoint || end.clusterFrom() != null || hasSkipped
+    // The version of a truncation notice is that of the next event, which is yet to be read.
+    boolean endsWithNotice =
+        end.stream() != null && !found.isEmpty() && found.getLast().isTruncation();
+    return options.withCheckpoint || end.clusterFrom() != null || hasSkipped || endsWithNotice
         ? Stream.concat(found.stream(), Stream.of(end.checkpoint())).toList()
         : found;
   }

@@ -297,6 +297,7 @@ public final class EventReplication implements ReplicatedState {
   }
 
   private void write(EventStore store, long first, AuxFields to) throws IOException {
+    BooleanSupplier isIntact = new StoreReplication(store).watchErasures();
     try (ReadMemory.Held<Long> copied = new StoreReplication(store).beginCopy()) {
       long end = copied.value();
       for (long from = first; from < end; ) {
@@ -305,6 +306,9 @@ public final class EventReplication implements ReplicatedState {
         to.add(AUX_FIELD, records.bytes());
         from = records.bytes().length == 0 ? end : records.next();
       }
+    }
+    if (!isIntact.getAsBoolean()) {
+      throw new IOException("the events were purged while they were copied");
     }
   }
 

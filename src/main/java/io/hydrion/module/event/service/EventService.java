@@ -8,6 +8,7 @@ import static io.hydrion.module.event.service.EventDirectives.EVENTS_SYNC_INTERV
 
 import io.hydrion.config.Settings;
 import io.hydrion.module.ModuleContext;
+import io.hydrion.module.event.AppendException;
 import io.hydrion.module.event.Event;
 import io.hydrion.module.event.SyncPolicy;
 import io.hydrion.module.event.segment.DiskHealth;
@@ -327,15 +328,21 @@ public final class EventService implements AutoCloseable {
    * Removes deleted events from the disk, along with leftover store directories from a full sync.
    * Blocks.
    *
-   * @see EventStore#purge
+   * @param groups rewrites the consumer groups, and returns the event streams that they refer to
+   * @see StoreReplication#erase
    */
-  public void purge() throws IOException {
+  public void purge(Operation<Set<String>> groups) throws IOException {
     EventStore purged = exists() ? store() : null;
     try {
       if (purged != null) {
-        purged.purge().join();
+        // Another shard may keep an earlier copy of a stream, which only its deletion cancels.
+        long end = hasPositionsPerShard() ? 0 : purged.end();
+        Set<String> used = groups.run(purged);
+        new StoreReplication(purged)
+            .erase(deletion -> deletion.position() < end && !used.contains(deletion.streamName()))
+            .join();
       }
-    } catch (CompletionException | RejectedExecutionException e) {
+    } catch (CompletionException | RejectedExecutionException | AppendException e) {
       throw e.getCause() instanceof UncheckedIOException io ? io.getCause() : new IOException(e);
     }
     lock.lock();

@@ -8,6 +8,7 @@ import io.hydrion.module.event.store.EventStore;
 import io.hydrion.module.event.store.ReadMemory.Reader;
 import io.hydrion.module.event.store.StoreReads;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.security.acl.User;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import java.util.List;
@@ -115,12 +116,14 @@ public final class EventSubscriptions {
   private final class Push implements Flow.Subscriber<List<Event>>, BooleanSupplier {
     private final Session session;
     private final @Nullable String stream;
+    private final @Nullable User user;
     private Flow.@Nullable Subscription subscription;
     private boolean isOver;
 
     Push(Session session, @Nullable String stream) {
       this.session = session;
       this.stream = stream;
+      user = session.auth().account();
     }
 
     String key() {
@@ -161,6 +164,10 @@ public final class EventSubscriptions {
 
     @Override
     public void onNext(List<Event> events) {
+      if (session.isLimited() && session.auth().account() != user) {
+        finish("NOPERM the client has logged in as another user; subscribe again");
+        return;
+      }
       RespWriter out = new RespWriter();
       out.setResp3(session.isResp3());
       for (Event event : events) {

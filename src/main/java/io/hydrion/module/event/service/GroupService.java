@@ -17,6 +17,7 @@ import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
@@ -111,6 +112,13 @@ public final class GroupService {
    */
   public void syncKeys() throws IOException {
     context.automaticLog().sync();
+  }
+
+  /** See {@link EventGroups#compact}. A replica only reads its groups. */
+  public Set<String> compact(EventStore store) throws IOException {
+    return GroupLog.isUsed(store)
+        ? of(store).compact(context.replication().link() == null)
+        : Set.of();
   }
 
   /** The estimated memory of all groups, in bytes. */

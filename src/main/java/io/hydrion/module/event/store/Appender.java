@@ -289,6 +289,17 @@ final class Appender {
     }
   }
 
+  /** Writes the index of all records so far to files. */
+  void saveIndex() throws IOException {
+    batchLock.lock();
+    try {
+      index.next();
+    } finally {
+      batchLock.unlock();
+    }
+    flushIndex();
+  }
+
   private void finish(List<AppendRequest> requests) {
     for (AppendRequest request : requests) {
       waiting.addAndGet(request.memory());
@@ -504,6 +515,11 @@ final class Appender {
         check(request, nextVersion);
       } else if (request.kind == Kind.SNAPSHOT) {
         checkSnapshot(request);
+      } else if (request.kind == Kind.RESET
+          && request.version > 0
+          && request.version != nextVersion) {
+        request.where = new AppendResult(next, nextVersion, true); // it has been written again
+        return;
       } else if (request.kind == Kind.RETENTION) {
         retain(request, nextVersion);
         return;
@@ -632,11 +648,14 @@ final class Appender {
           if (!cursor.next()) {
             return true; // no record to compare with: it is still unwritten, or already scavenged
           }
-          EventRecord found = cursor.record();
-          return found.version() == original.where().version()
-              && found.timeMillis() == original.timeMillis()
-              && found.isOf(request.streamName)
-              && found.hasId(request.id);
+          return cursor
+              .record()
+              .isSameAs(
+                  request.kind,
+                  original.where().version(),
+                  original.timeMillis(),
+                  request.streamName,
+                  request.id);
         });
   }
 

@@ -117,6 +117,7 @@ public final class EventStore implements Closeable {
   final Appender appender;
   final EventReader reader;
   private final Scavenger scavenger;
+  final StreamEraser eraser;
   volatile @Nullable StreamRouter router;
   private @Nullable Thread thread;
   private boolean isClosed;
@@ -222,6 +223,7 @@ public final class EventStore implements Closeable {
       scavenger =
           new Scavenger(
               segments, reader, groups, writer, reserve, appender, threads, environment.clock);
+      eraser = new StreamEraser(segments, index, reader, groups, appender, reserve, scavenger);
       reserve.fill(writer.size());
     } catch (IOException | RuntimeException e) {
       files.close();
@@ -590,10 +592,19 @@ public final class EventStore implements Closeable {
    * an event or snapshot that was deleted before the call.
    */
   public CompletableFuture<Void> purge() {
+    return maintain(scavenger::purge);
+  }
+
+  /** Work on the store's files. */
+  interface Maintenance {
+    void run() throws IOException;
+  }
+
+  CompletableFuture<Void> maintain(Maintenance work) {
     return CompletableFuture.runAsync(
         () -> {
           try {
-            scavenger.purge();
+            work.run();
           } catch (IOException e) {
             throw new UncheckedIOException(e);
           }

@@ -10,6 +10,7 @@ import io.hydrion.module.event.segment.EventSegment;
 import io.hydrion.module.event.segment.EventSegments;
 import io.hydrion.module.event.segment.RecordCursor;
 import io.hydrion.module.event.segment.SegmentRewrite;
+import io.hydrion.module.event.segment.SegmentRewrite.Verdict;
 import io.hydrion.module.event.segment.SegmentWriter;
 import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.util.text.Printable;
@@ -28,8 +29,8 @@ import java.util.function.Consumer;
  *
  * <p>An expired event, or one of a deleted stream, keeps its location and id, so that neither is
  * reused. Deletions and resets are kept too, as is the last record of each segment, from which the
- * end of the store is determined. A segment is rewritten as a file of the next generation, which
- * atomically replaces the old one.
+ * end of the store is determined. Only {@link StreamEraser} removes those. A segment is rewritten
+ * as a file of the next generation, which atomically replaces the old one.
  */
 final class Scavenger {
 
@@ -74,13 +75,6 @@ final class Scavenger {
     this.threads = threads;
     this.clock = clock;
     dueNanos = clock.nanos() + SWEEP_NANOS;
-  }
-
-  /** What scavenging does with a record. */
-  private enum Verdict {
-    KEPT,
-    ERASED,
-    DROPPED
   }
 
   /**
@@ -234,7 +228,7 @@ final class Scavenger {
   }
 
   /** A function of a record that may do I/O. */
-  private interface Judge<T> {
+  interface Judge<T> {
     T of(EventRecord record) throws IOException;
   }
 
@@ -304,12 +298,15 @@ final class Scavenger {
         appender.applyRecords(List.copyOf(requests.values()));
       }
     } catch (AppendException e) {
-      String why =
-          e.reason() == AppendException.Reason.READ_ONLY
-              ? "run this on the primary first"
-              : e.getMessage();
-      onFailure.accept(new IOException("Expired events stay: " + why, e));
+      onFailure.accept(new IOException("Expired events stay: " + advice(e), e));
     }
+  }
+
+  /** What to tell an operator whose purge could not append its records. */
+  static String advice(AppendException refusal) {
+    return refusal.reason() == AppendException.Reason.READ_ONLY
+        ? "run this on the primary first"
+        : String.valueOf(refusal.getMessage());
   }
 
   private int countObsolete(EventSegment segment, long end, Consumer<IOException> onFailure)
@@ -325,8 +322,7 @@ final class Scavenger {
   }
 
   /** Replaces a sealed segment by its next generation. */
-  private EventSegment rewrite(EventSegment old, long end, Judge<Verdict> judge)
-      throws IOException {
+  EventSegment rewrite(EventSegment old, long end, Judge<Verdict> judge) throws IOException {
     EventSegment made = reserve.lendTo(() -> writeNext(old, end, judge));
     segments.replace(old, made);
     return made;
@@ -339,10 +335,7 @@ final class Scavenger {
       RecordCursor cursor = new RecordCursor(segments, end);
       cursor.seek(old.first());
       while (cursor.next()) {
-        Verdict fate = judge.of(cursor.record());
-        if (fate != Verdict.DROPPED) {
-          rewrite.add(cursor.record(), fate == Verdict.ERASED);
-        }
+        rewrite.add(cursor.record(), judge.of(cursor.record()));
       }
       // The deletions must be durable before the events they made obsolete are removed.
       writer.sync();

@@ -201,12 +201,39 @@ public final class StoreReads {
     } else if (!isNewOnly) {
       return new Start(which, 0);
     } else if (stream == null) {
-      StreamRouter router = store.router;
-      long end = router != null && router.defersToPrimary() ? router.primaryEnd() : store.end();
-      return new Start(which.from(end), 0);
+      return new Start(which.from(end(store)), 0);
     }
     StreamVersions versions = store.versions(stream);
     return new Start(which.from(versions.next()), versions.deletedBefore());
+  }
+
+  private static long end(EventStore store) throws IOException {
+    StreamRouter router = store.router;
+    return router != null && router.defersToPrimary() ? router.primaryEnd() : store.end();
+  }
+
+  /**
+   * Refuses to follow events from beyond their end. The reader has seen events that are gone, and
+   * would miss those that take their place. Blocks.
+   */
+  public static void requireReached(EventStore store, Selection which) throws IOException {
+    String stream = which.stream();
+    if (which.from() > 0 && which.clusterFrom() == null) {
+      requireReached(which, stream == null ? end(store) : store.versions(stream).next());
+    }
+  }
+
+  static void requireReached(Selection which, long end) {
+    if (which.from() > end) {
+      throw new AppendException(
+          AppendException.Reason.WRONG_VERSION,
+          (which.stream() == null
+                  ? "the log ends before position "
+                  : "the stream ends before version ")
+              + which.from()
+              + ": events may have been lost",
+          end);
+    }
   }
 
   private static void requireForward(Selection which) {
@@ -279,13 +306,18 @@ public final class StoreReads {
     if (stream != null) {
       return new StreamDeletions(store, stream, source(stream), start.deletedBefore);
     }
-    return (which, most) ->
-        router != null && router.defersToPrimary()
-            ? memory.read(true, reader, limit -> router.primaryPage(which, most, limit))
-            : memory.read(
-                false,
-                reader,
-                limit -> store.reader.pageWithDeletions(which, most, limit, record -> true));
+    AtomicBoolean hasBegun = new AtomicBoolean();
+    return (which, most) -> {
+      if (!hasBegun.getAndSet(true)) {
+        requireReached(store, which);
+      }
+      return router != null && router.defersToPrimary()
+          ? memory.read(true, reader, limit -> router.primaryPage(which, most, limit))
+          : memory.read(
+              false,
+              reader,
+              limit -> store.reader.pageWithDeletions(which, most, limit, record -> true));
+    };
   }
 
   private EventFeed.Source source(@Nullable String stream) {

@@ -113,6 +113,24 @@ public final class StoreReplication {
   }
 
   /**
+   * As {@link EventStore#purge}, and also erases the IDs of deleted events and the names of deleted
+   * event streams. Such a stream then begins again at version 0.
+   *
+   * @param mayForget tests the record of a stream's deletion
+   */
+  public CompletableFuture<Void> erase(Predicate<EventRecord> mayForget) {
+    return store.maintain(() -> store.eraser.erase(mayForget));
+  }
+
+  /**
+   * Returns a test of whether the {@link #records} read from now on fit together. They do not if
+   * {@link #erase} has removed a deletion, after the events before it were read.
+   */
+  public BooleanSupplier watchErasures() {
+    return store.eraser.watch();
+  }
+
+  /**
    * Returns the known corruption in the event log that would make {@link #records} fail, or null if
    * there is none.
    */
@@ -191,10 +209,12 @@ public final class StoreReplication {
       EventRecord found = theirs == null ? null : theirs.atOrAfter(mine.position());
       if (found == null
           || (found.position() == mine.position()
-              && !(found.version() == mine.version()
-                  && found.timeMillis() == mine.timeMillis()
-                  && found.isOf(mine.streamBytes())
-                  && found.hasId(mine.idBytes())))) {
+              && !found.isSameAs(
+                  mine.kind(),
+                  mine.version(),
+                  mine.timeMillis(),
+                  mine.streamBytes(),
+                  mine.idBytes()))) {
         return mine.position();
       }
     }

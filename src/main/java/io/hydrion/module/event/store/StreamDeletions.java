@@ -1,6 +1,5 @@
 package io.hydrion.module.event.store;
 
-import io.hydrion.module.event.AppendException;
 import io.hydrion.module.event.Event;
 import io.hydrion.module.event.Selection;
 import io.hydrion.module.event.StreamVersions;
@@ -38,12 +37,7 @@ final class StreamDeletions implements EventFeed.Source {
       // Check for a deletion of the event stream only after reading the page. A deletion during the
       // read may make the page skip events, and an earlier check would miss it.
       StreamVersions versions = store.versions(stream);
-      if (which.from() > versions.next()) {
-        throw new AppendException(
-            AppendException.Reason.WRONG_VERSION,
-            "the stream ends before version " + which.from() + ": events may have been lost",
-            versions.next());
-      }
+      StoreReads.requireReached(which, versions.next());
       long first = versions.deletedBefore();
       boolean isDue = first > lastReportedDeletion && first >= which.from();
       return isDue ? new Held<>(upToDeletion(which, held.value(), first), held.release()) : held;

@@ -6,12 +6,14 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.memory.Heap;
 import io.hydrion.module.search.schema.DocumentAnalysis;
 import io.hydrion.module.search.schema.DocumentContent;
+import io.hydrion.module.search.schema.DocumentLimitError;
 import io.hydrion.module.search.schema.IndexDefinition;
 import io.hydrion.module.search.schema.IndexField;
 import io.hydrion.module.vectorset.VectorIndex;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.algorithm.MurmurHash2;
+import io.hydrion.util.text.Printable;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -19,6 +21,7 @@ import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.LongConsumer;
 import java.util.function.ToIntFunction;
@@ -116,6 +119,9 @@ public final class SearchIndex {
   @GuardedBy("this")
   private History failures = new History(0, 0, "", "");
 
+  /** The error for each valid document that exceeds a limit, by its label. */
+  private final Map<Long, String> missing = new ConcurrentHashMap<>();
+
   /**
    * Creates an empty index.
    *
@@ -175,6 +181,7 @@ public final class SearchIndex {
     long label = DocumentAnalysis.labelOf(key);
     Location before = locate(label);
     DocumentAnalysis document = null;
+    String gap = null;
     try {
       if (content != null) {
         document =
@@ -188,12 +195,24 @@ public final class SearchIndex {
         document.analyze();
       }
     } catch (CommandError e) {
-      countFailure(key, e.getMessage());
+      String name = Bytes.string(key, 0, Math.min(key.length, 1024));
+      countFailure(name, e.getMessage());
       document = null;
+      if (e instanceof DocumentLimitError) {
+        gap =
+            "ERR The index lacks the document '%s': %s. Shorten or delete it, or exclude it with FILTER"
+                .formatted(Printable.line(name), e.getMessage());
+        missing.put(label, gap);
+      }
     }
-    if (document == null && before == null) {
+    boolean isUnindexed = document == null && before == null;
+    boolean hasSealed = !isUnindexed && replace(label, before, document, current);
+    if (gap == null && !missing.isEmpty()) {
+      missing.remove(label);
+    }
+    if (isUnindexed) {
       return;
-    } else if (replace(label, before, document, current)) {
+    } else if (hasSealed) {
       mergeQuickly();
     }
     for (int i = 0; i < 2 * current.vectors.size() && backlog() > backlogAllowed; i++) {
@@ -201,8 +220,15 @@ public final class SearchIndex {
     }
   }
 
-  private synchronized void countFailure(byte[] key, String error) {
-    String name = Bytes.string(key, 0, Math.min(key.length, 1024));
+  /** Fails a query while a valid document is too large or too costly to be in the index. */
+  public void requireComplete() {
+    String error = missing.isEmpty() ? null : missing.values().stream().findAny().orElse(null);
+    if (error != null) {
+      throw new CommandError(error);
+    }
+  }
+
+  private synchronized void countFailure(String name, String error) {
     failures = new History(0, failures.failures + 1, error, name);
   }
 

@@ -142,7 +142,7 @@ public final class DocumentAnalysis {
    *
    * @param indexCount how many indexes cover the key; it is asked only for a large document
    * @return null if it does not pass the index's FILTER
-   * @throws CommandError when it is too large
+   * @throws DocumentLimitError when it is too large
    */
   public static @Nullable DocumentAnalysis read(
       IndexDefinition definition, byte[] key, DocumentContent content, IntSupplier indexCount) {
@@ -163,7 +163,7 @@ public final class DocumentAnalysis {
   private void take(long more) {
     readBytes += more;
     if (exceeds(readBytes, BYTES_MAX)) {
-      throw new CommandError(
+      throw new DocumentLimitError(
           "The indexed values of a document may have at most 8 MB" + divisorNote());
     }
     checkHeap(readBytes);
@@ -197,7 +197,7 @@ public final class DocumentAnalysis {
     if (documentBytes >= checkedBytes + BYTES_PER_CHECK) {
       checkedBytes = documentBytes;
       if (!Heap.fits(SEALING_FACTOR * documentBytes, SEALING_FACTOR * documentBytes)) {
-        throw new CommandError("OOM there is no memory to index so large a document");
+        throw new DocumentLimitError("OOM there is no memory to index so large a document");
       }
     }
   }
@@ -216,7 +216,7 @@ public final class DocumentAnalysis {
     try {
       return filter.test(operands, budget);
     } catch (NoMemoryException | BudgetException e) {
-      throw new CommandError("The FILTER is too costly for this document");
+      throw new DocumentLimitError("The FILTER is too costly for this document");
     }
   }
 
@@ -373,7 +373,7 @@ public final class DocumentAnalysis {
 
   private void addTerm(String term, int field) {
     if (exceeds(terms.size() + 1, TERMS_MAX)) {
-      throw new CommandError(
+      throw new DocumentLimitError(
           "A document may have at most " + TERMS_MAX + " words, stems and tags" + divisorNote());
     }
     terms.add(term);
@@ -459,7 +459,7 @@ public final class DocumentAnalysis {
     } catch (IllegalArgumentException e) {
       throw new CommandError("Error indexing geoshape: " + e.getMessage());
     } catch (NoMemoryException | BudgetException e) {
-      throw invalid(field, "it is too costly to validate");
+      throw new DocumentLimitError("The shape in `" + field.name() + "` is too costly to validate");
     }
     shapeSteps += budget.steps();
   }

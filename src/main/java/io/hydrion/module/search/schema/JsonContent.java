@@ -132,7 +132,9 @@ public record JsonContent(Json document, long expiresAt, IndexDefinition definit
     } catch (JsonException e) {
       throw new CommandError("Invalid JSONPath: " + e.getMessage());
     } catch (BudgetException e) {
-      throw budget.hasStepsLeft() ? e : new CommandError("Invalid JSONPath: " + Json.TOO_COSTLY);
+      throw budget.hasStepsLeft()
+          ? e
+          : new DocumentLimitError("Invalid JSONPath: " + Json.TOO_COSTLY);
     }
     return matches;
   }

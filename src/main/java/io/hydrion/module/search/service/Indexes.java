@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.change.ChangeOrigin;
+import io.hydrion.execution.change.CompoundWriteTracker;
 import io.hydrion.execution.change.KeyChange;
 import io.hydrion.execution.change.KeyListener;
 import io.hydrion.execution.context.ServerData;

@@ -360,6 +360,8 @@ final class QueryCall {
   IndexSnapshot snapshot() {
     if (snapshot == null) {
       prepare(this::awaitBuild);
+      snapshotSoFar();
+      live.index().requireComplete();
     }
     return snapshotSoFar();
   }

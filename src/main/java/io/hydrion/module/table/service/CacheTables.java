@@ -1,6 +1,7 @@
 package io.hydrion.module.table.service;
 
 import io.hydrion.execution.Request;
+import io.hydrion.execution.query.ReadIsolation;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Rows;
@@ -21,6 +22,8 @@ import io.hydrion.store.Entry;
 import io.hydrion.util.text.Glob;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
@@ -78,14 +81,27 @@ final class CacheTables {
             ? Definition.of(TableAccess.table(request, entry).version())
             : null;
     request.budget().reserve(request.byteCount());
+    ReadIsolation isolation = tables.sources.newIsolation(request);
     LiveSource source =
         tables.sources.open(
-            request, kind, IntStream.range(4, end).mapToObj(request::copy).toList());
+            request, kind, IntStream.range(4, end).mapToObj(request::copy).toList(), isolation);
     Query query = tables.query(TableChanges.MILLIS_MAX);
     tables.await(
         request,
         query,
-        () -> old == null ? intoNewTable(source, query) : into(old, replaces, source, query),
+        () -> {
+          AtomicReference<Loaded> loaded = new AtomicReference<>();
+          Runnable read =
+              () ->
+                  loaded.set(
+                      old == null
+                          ? intoNewTable(source, query)
+                          : into(old, replaces, source, query));
+          if (!isolation.tryRead(query.budget(), read)) {
+            isolation.readLocked(read);
+          }
+          return Objects.requireNonNull(loaded.get());
+        },
         (again, to, loaded) -> {
           if (old == null && loaded.rows() == 0 && source.hasFields()) {
             // No rows were loaded, so create no table: it would lack the inferred columns that

@@ -5,6 +5,7 @@ import io.hydrion.cluster.FanOut;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.query.ReadIsolation;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.Heap;
 import io.hydrion.module.table.Schema;
@@ -37,10 +38,17 @@ final class KeySource implements LiveSource {
   private final byte[] pattern;
   private final byte @Nullable [] onlyKey;
   private final KeyScan scan;
+  private final ReadIsolation isolation;
   private final @Nullable Cluster nodes;
   private final @Nullable BiFunction<Node, byte[], CompletableFuture<byte[]>> sender;
 
-  KeySource(Request request, KeyScan scan, byte[] pattern, @Nullable Cluster nodes) {
+  KeySource(
+      Request request,
+      KeyScan scan,
+      byte[] pattern,
+      @Nullable Cluster nodes,
+      ReadIsolation isolation) {
+    this.isolation = isolation;
     source = scan.source;
     this.pattern = pattern;
     this.nodes = nodes;
@@ -82,6 +90,7 @@ final class KeySource implements LiveSource {
           boolean wantsMore = page.rows().stream().allMatch(rows);
           memory.releaseAll();
           budget.check();
+          isolation.check();
           return wantsMore;
         };
     List<ByteKey> wanted = onlyKey == null ? demand.keys() : List.of(new ByteKey(onlyKey));

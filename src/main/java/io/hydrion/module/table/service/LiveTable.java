@@ -42,6 +42,18 @@ final class LiveTable {
 
   private static final int COPIED_BYTES_MAX = 2 << 20;
 
+  /** Whether rows are copied into a table before the plan runs. */
+  enum Copy {
+    NEVER,
+    /**
+     * The optimizer then knows their number, and a plan that scans them several times reads the
+     * source once.
+     */
+    IF_FEW,
+    /** All rows of keys are copied. Events, which no transaction changes, are not. */
+    ALWAYS
+  }
+
   private final LiveSource source;
 
   /** An empty table with all columns, which stands for this one in plans. */
@@ -82,13 +94,8 @@ final class LiveTable {
     return schema.build();
   }
 
-  /**
-   * Returns the replacement for the placeholder. Unused columns are NULL.
-   *
-   * @param copiesFew whether to read the rows now if they are few. The optimizer then knows their
-   *     number, and a plan that scans them several times reads the source once.
-   */
-  Plan load(ScanUsage usage, boolean copiesFew, Query query) {
+  /** Returns the replacement for the placeholder. Unused columns are NULL. */
+  Plan load(ScanUsage usage, Copy when, Query query) {
     Schema.Builder used = Schema.builder();
     List<Expression> values = new ArrayList<>();
     int next = 0;
@@ -107,9 +114,9 @@ final class LiveTable {
             ? to -> {}
             : to -> read(schema, demand, query.budget(), to);
     Table copy =
-        copiesFew
-            ? copyIfFew(reader, schema, Rewriter.substitute(usage.filter(), values), query)
-            : null;
+        when == Copy.NEVER || (when == Copy.ALWAYS && source instanceof EventSource)
+            ? null
+            : copy(reader, schema, Rewriter.substitute(usage.filter(), values), when, query);
     List<Field> fields = schema.columns().stream().map(c -> new Field(c.name(), c.type())).toList();
     Plan rows =
         copy != null
@@ -119,12 +126,14 @@ final class LiveTable {
   }
 
   /** Copies the rows that satisfy a filter into a table, or returns null if they are too many. */
-  private static @Nullable Table copyIfFew(
-      Plan.ForeignScan.Reader reader, Schema schema, Expression filter, Query query) {
+  private static @Nullable Table copy(
+      Plan.ForeignScan.Reader reader, Schema schema, Expression filter, Copy when, Query query) {
     Budget memory = query.budget().child();
     Rows kept = new Rows(schema, memory);
     BooleanSupplier areFew =
-        () -> kept.size() <= COPIED_ROWS_MAX && memory.bytes() <= COPIED_BYTES_MAX;
+        () ->
+            when == Copy.ALWAYS
+                || (kept.size() <= COPIED_ROWS_MAX && memory.bytes() <= COPIED_BYTES_MAX);
     Evaluator condition = Evaluator.of(filter);
     Scratch scratch = new Scratch(memory, Scratch.ROWS, query::check);
     reader.read(

@@ -1,5 +1,6 @@
 package io.hydrion.module.table.service;
 
+import io.hydrion.execution.query.ReadIsolation;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.Type;
@@ -14,7 +15,7 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /** The samples of the time series that match conditions on their labels. */
-record SeriesSource(SeriesSearch.Samples search) implements LiveSource {
+record SeriesSource(SeriesSearch.Samples search, ReadIsolation isolation) implements LiveSource {
   static final String TIME = "__time";
   private static final String VALUE = "__value";
 
@@ -40,6 +41,7 @@ record SeriesSource(SeriesSearch.Samples search) implements LiveSource {
     Budget samples = budget.child();
     for (Match match : search.between(demand.fromMillis(), demand.toMillis(), samples)) {
       budget.check();
+      isolation.check();
       List<byte[]> record = new ArrayList<>();
       record.add(Bytes.of(match.key()));
       match
@@ -55,13 +57,14 @@ record SeriesSource(SeriesSearch.Samples search) implements LiveSource {
   }
 
   /** Extends the record of a series by each of its samples. Returns whether more are wanted. */
-  private static boolean readSamples(
+  private boolean readSamples(
       SampleList samples, List<byte[]> record, Budget budget, Predicate<List<byte[]>> rows) {
     int time = record.size() + 1;
     int value = time + 2;
     record.addAll(List.of(Bytes.of(TIME), Bytes.EMPTY, Bytes.of(VALUE), Bytes.EMPTY));
     for (int i = 0; i < samples.size(); i++) {
       budget.spend((long) FIELD_STEPS * record.size());
+      isolation.check();
       record.set(time, Bytes.of(Instant.ofEpochMilli(samples.time(i)).toString()));
       record.set(value, Bytes.of(Double.toString(samples.value(i))));
       if (!rows.test(record)) {

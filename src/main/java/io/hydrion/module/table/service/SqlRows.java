@@ -96,7 +96,7 @@ final class SqlRows {
   }
 
   private Result run(Plan plan, Function<Plan, Result> on) {
-    return onlyPlans ? new Result(plan.fields(), List.of()) : on.apply(scope.load(plan));
+    return onlyPlans ? new Result(plan.fields(), List.of()) : scope.run(plan, on);
   }
 
   /** Plans and runs the SELECT of a CREATE TABLE, and returns its rows. */

@@ -1,6 +1,7 @@
 package io.hydrion.module.table.service;
 
 import io.hydrion.execution.Request;
+import io.hydrion.execution.query.ReadIsolation;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.SqlState;
@@ -14,6 +15,7 @@ import io.hydrion.module.table.plan.Field;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.plan.ScanUsage;
+import io.hydrion.module.table.service.LiveTable.Copy;
 import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.module.table.sql.Sql;
 import io.hydrion.module.table.sql.text.Description;
@@ -32,6 +34,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.IntPredicate;
@@ -63,6 +66,7 @@ final class SqlScope {
   private final Dependencies dependencies;
   private final Query query;
   private final GpuEngine gpu;
+  private final ReadIsolation isolation;
   private final Map<String, LiveSource> sources = new HashMap<>();
   private final Map<List<?>, LiveTable> liveTables = new HashMap<>();
   private final Map<String, Plan> viewPlans = new HashMap<>();
@@ -72,13 +76,15 @@ final class SqlScope {
   SqlScope(TableService service, Request request, String statement, Query query) {
     gpu = service.gpu();
     this.query = query;
+    isolation = service.sources.newIsolation(request);
     // Only INSERT with VALUES can be longer than a query. Scanning it would stall the event loop.
     String scanned = statement.length() > SourceText.LENGTH_MAX ? "" : statement;
     dependencies = new Dependencies(request.keyspace().catalog(), request.db().index(), scanned);
     dependencies.authorize(request);
     dependencies.calls.forEach(
         call ->
-            sources.computeIfAbsent(call.function(), any -> service.sources.open(request, call)));
+            sources.computeIfAbsent(
+                call.function(), any -> service.sources.open(request, call, isolation)));
   }
 
   /** Returns the parser for the expressions of the command's stages. */
@@ -92,7 +98,7 @@ final class SqlScope {
   }
 
   /**
-   * Plans the statement, or a query within it. Pass the plan to {@link #load} before running it.
+   * Plans the statement, or a query within it. Pass the plan to {@link #run}.
    *
    * @param tables the tables at the command's keys
    */
@@ -310,7 +316,8 @@ final class SqlScope {
    * @param analyzes whether to load and run the plan, and to add the times
    */
   String explain(Plan plan, GpuEngine.Choice device, boolean analyzes) {
-    return gpu.explain(analyzes ? load(plan) : plan, query, device, analyzes);
+    Function<Plan, String> explain = it -> gpu.explain(it, query, device, analyzes);
+    return analyzes ? run(plan, explain) : explain.apply(plan);
   }
 
   // ---- live data
@@ -339,17 +346,31 @@ final class SqlScope {
         .strip();
   }
 
-  /** Connects a plan to the live data that it needs, and returns a plan that can run. */
-  Plan load(Plan plan) {
+  /**
+   * Connects a plan to the live data that it needs, and runs it. If transactions interfere, it runs
+   * again on a copy of the rows, so that the locks are held only while they are read.
+   */
+  <T> T run(Plan plan, Function<Plan, T> engine) {
     if (liveTables.isEmpty()) {
-      return plan;
+      return engine.apply(plan);
     }
+    Copy copy = combinesInputs(plan) ? Copy.IF_FEW : Copy.NEVER;
+    AtomicReference<T> result = new AtomicReference<>();
+    if (isolation.tryRead(query.budget(), () -> result.set(engine.apply(load(plan, copy))))) {
+      return Objects.requireNonNull(result.get());
+    }
+    AtomicReference<Plan> copied = new AtomicReference<>();
+    isolation.readLocked(() -> copied.set(load(plan, Copy.ALWAYS)));
+    return engine.apply(Objects.requireNonNull(copied.get()));
+  }
+
+  private Plan load(Plan plan, Copy copy) {
     Map<Table, ScanUsage> usages = ScanUsage.of(plan);
     Map<Table, Plan> loaded = new HashMap<>();
     for (LiveTable table : liveTables.values()) {
       ScanUsage usage = usages.get(table.placeholder.table());
       if (usage != null) {
-        loaded.put(table.placeholder.table(), table.load(usage, combinesInputs(plan), query));
+        loaded.put(table.placeholder.table(), table.load(usage, copy, query));
       }
     }
     return replace(plan, loaded);

@@ -404,7 +404,7 @@ public final class TableCommands {
             TableReplies.describe(plan.fields(), stages.parameters(), to);
             return;
           }
-          Result result = tables.gpu().execute(scope.load(plan), query, stages.device());
+          Result result = scope.run(plan, it -> tables.gpu().execute(it, query, stages.device()));
           if (stages.cursorRows() == 0) {
             TableReplies.write(result, stages.format(), query.budget(), to);
           } else {
@@ -471,7 +471,7 @@ public final class TableCommands {
         inputs,
         stages,
         (plan, scope, query) -> {
-          Result result = tables.gpu().execute(scope.load(plan), query, stages.device());
+          Result result = scope.run(plan, it -> tables.gpu().execute(it, query, stages.device()));
           return TableChanges.table(result, query);
         },
         (again, to, stored) -> {

@@ -90,7 +90,8 @@ public final class Views {
     for (View view : all) {
       try {
         TableAccess.require(permission, view.name());
-        SourceCall.findAll(view.query()).forEach(call -> sources.open(request, call));
+        SourceCall.findAll(view.query())
+            .forEach(call -> sources.open(request, call, sources.newIsolation(request)));
         for (String name : Dependencies.names(view.query())) {
           TableAccess.require(permission, name);
           if (View.find(request, name) != null) {

@@ -6,6 +6,8 @@ import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.FanOut;
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.change.KeyChange;
+import io.hydrion.execution.query.ReadIsolation;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.Copies;
 import io.hydrion.module.timeseries.CompactionRule;
@@ -193,9 +195,21 @@ public final class SeriesSearch {
       fanOut.run(command, budget).forEach(each -> read(each, budget, to));
       return matches.values();
     }
-    List<long[]> terms = filter.terms();
-    for (int i = 0; i < keyspace.shardCount(); i++) {
-      search(keyspace.shard(i), terms, budget, to);
+    ReadIsolation isolation =
+        new ReadIsolation(index.context.data(), database, index.context.environment().clock());
+    isolation.include(SeriesSearch::mayBeSeries);
+    Consumer<Captured> compute =
+        each -> to.accept(new Match(each.key.toString(), each.labels, each.samples.apply(budget)));
+    if (!isolation.tryRead(budget, () -> search(isolation, budget, compute))) {
+      matches.clear();
+      List<Captured> all = new ArrayList<>();
+      Consumer<Captured> keep =
+          each -> {
+            budget.reserve(MATCH_BYTES);
+            all.add(each);
+          };
+      isolation.readLocked(() -> search(isolation, budget, keep));
+      all.forEach(compute);
     }
     if (part != null) {
       part.confirm();
@@ -233,7 +247,26 @@ public final class SeriesSearch {
 
   // ---- searching the local keys
 
-  private void search(Shard shard, List<long[]> terms, Budget budget, Consumer<Match> to) {
+  /** Whether a changed key is a time series, or may have been one before it was deleted. */
+  public static boolean mayBeSeries(KeyChange change) {
+    boolean[] mayBe = {true};
+    change.read((partition, entry) -> mayBe[0] = SeriesLinks.isSeries(entry));
+    return mayBe[0];
+  }
+
+  private void search(ReadIsolation isolation, Budget budget, Consumer<Captured> to) {
+    List<long[]> terms = filter.terms();
+    Runnable check =
+        () -> {
+          budget.check();
+          isolation.check();
+        };
+    for (int i = 0; i < keyspace.shardCount(); i++) {
+      search(keyspace.shard(i), terms, check, to);
+    }
+  }
+
+  private void search(Shard shard, List<long[]> terms, Runnable check, Consumer<Captured> to) {
     List<ByteKey> keys = new ArrayList<>();
     keyspace.underLocks(
         1L << shard.index(),
@@ -244,10 +277,8 @@ public final class SeriesSearch {
           }
         });
     for (int from = 0; from < keys.size(); from += STEP) {
-      budget.check();
-      for (Captured each : capture(shard, keys.subList(from, Math.min(from + STEP, keys.size())))) {
-        to.accept(new Match(each.key.toString(), each.labels, each.samples.apply(budget)));
-      }
+      check.run();
+      capture(shard, keys.subList(from, Math.min(from + STEP, keys.size()))).forEach(to);
     }
   }
 

@@ -427,6 +427,27 @@ class EventGrpcTest {
   }
 
   @Test
+  void grpc_healthWatch_reportsEachChange() throws InterruptedException {
+    BlockingQueue<Byte> statuses = new LinkedBlockingQueue<>();
+    await(
+        client
+            .request(server())
+            .compose(
+                request ->
+                    request
+                        .serviceName(ServiceName.create("grpc.health.v1.Health"))
+                        .methodName("Watch")
+                        .send(Buffer.buffer()))
+            .map(response -> response.handler(status -> statuses.add(status.getByte(1)))));
+    assertThat(statuses.poll(20, TimeUnit.SECONDS)).as("SERVING").isEqualTo((byte) 1);
+    http.server.client().call("CONFIG", "SET", "replica-serve-stale-data", "no");
+    http.server.client().call("REPLICAOF", "127.0.0.1", Integer.toString(TestPorts.free()));
+    assertThat(statuses.poll(20, TimeUnit.SECONDS)).as("NOT_SERVING").isEqualTo((byte) 2);
+    http.server.client().call("REPLICAOF", "NO", "ONE");
+    assertThat(statuses.poll(20, TimeUnit.SECONDS)).as("SERVING").isEqualTo((byte) 1);
+  }
+
+  @Test
   void grpc_reflection_tellsTheServicesAndTheFile() {
     byte[] listServices = {0x3a, 0};
     assertThat(raw("grpc.reflection.v1.ServerReflection", "ServerReflectionInfo", listServices))

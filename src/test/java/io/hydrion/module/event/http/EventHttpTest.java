@@ -425,6 +425,20 @@ class EventHttpTest {
     assertThat(http.get("/all")).startsWith("503 {\"error\":\"MASTERDOWN ");
   }
 
+  @Test
+  void eventSource_isToldToRetryWhileTheServerIsNotReady() {
+    http.server.client().call("CONFIG", "SET", "replica-serve-stale-data", "no");
+    http.server.client().call("REPLICAOF", "127.0.0.1", "1");
+    for (String path : List.of("/subscribe/all", "/subscribe/streams/a")) {
+      HttpResponse<String> response =
+          http.send(http.request(path).header("accept", "text/event-stream"));
+      assertThat(response.statusCode()).isEqualTo(200);
+      assertThat(response.headers().firstValue("content-type")).hasValue("text/event-stream");
+      assertThat(response.body()).contains("event: error\n", "MASTERDOWN", "\"final\":false");
+      assertThat(http.get(path)).startsWith("503 ");
+    }
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {"ACL DELUSER x", "ACL SETUSER x resetkeys", "CLIENT KILL USER x"})
   void access_thatIsRevoked_endsSubscriptions(String revocation) throws Exception {

@@ -123,6 +123,38 @@ class EventSubscriptionsTest {
   }
 
   @Test
+  void loginAsAnotherUser_endsSubscriptions() throws IOException {
+    writer.call("ACL", "SETUSER", "other", "on", ">secret", "+@all", "~other:*");
+    reader.call("HELLO", "3");
+    reader.call("EVENT.SUBSCRIBE", "a");
+    assertThat(reader.call("AUTH", "other", "secret")).isEqualTo("+OK\r\n");
+    append("a", "private");
+    assertThat(next()).asString().startsWith("[event.error, a, NOPERM ");
+    assertThat(next()).isEqualTo(List.of("event.unsubscribe", "a", 0L));
+  }
+
+  @Test
+  void follower_thatIsAheadOfAllEvents_isTold() throws IOException {
+    append("a", "0");
+    assertThat(reader.call("EVENT.READALL", "FROM", "2", "BLOCK", "1")).startsWith("-WRONGVERSION");
+    assertThat(reader.call("EVENT.READ", "a", "FROM", "2", "BLOCK", "1"))
+        .startsWith("-WRONGVERSION");
+    reader.send("EVENT.SUBSCRIBEALL", "FROM", "1000", "WITHCAUGHTUP");
+    next();
+    assertThat(next()).asString().startsWith("[event.error, null, WRONGVERSION ");
+  }
+
+  @Test
+  void replyThatEndsWithATruncation_saysWhereToGoOn() throws IOException {
+    writer.call("EVENT.RETAIN", "a", "MAXCOUNT", "2");
+    List.of("0", "1", "2").forEach(data -> append("a", data));
+    assertThat(reader.call("EVENT.READ", "a", "COUNT", "1"))
+        .contains("truncated")
+        .endsWith("checkpoint\r\n$1\r\n1\r\n");
+    assertThat(reader.call("EVENT.READ", "a", "COUNT", "2")).doesNotContain("checkpoint");
+  }
+
+  @Test
   void subscriber_thatIsAheadOfItsStream_isTold() throws IOException {
     append("a", "0");
     reader.send("EVENT.SUBSCRIBE", "a", "FROM", "2");

@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -121,6 +122,71 @@ class PurgeTest {
       }
     }
     store.open(SyncPolicy.everyWrite());
+  }
+
+  private static CompletableFuture<Void> erase(TestStore test) {
+    return new StoreReplication(test.store).erase(deletion -> true);
+  }
+
+  @Test
+  void erasedStream_beginsAgain_throughFaultsRestartsAndCopies() throws IOException {
+    for (long n = 1, calls = 1; n <= calls; n += 3) {
+      TestStore test = TestStore.open();
+      for (int i = 0; i < 12; i++) {
+        test.append("kept", "k" + i);
+        test.append("secret", "gone" + i);
+      }
+      test.done(test.store.delete("secret", EventStore.ANY_VERSION));
+      long before = test.disk.calls();
+      test.disk.failAfter(n, "Input/output error");
+      boolean hasFailed = erase(test).isCompletedExceptionally();
+      calls = test.disk.calls() - before + (hasFailed ? 3 : 0);
+      test.disk.failAfter(Long.MAX_VALUE, "");
+      restart(test, n % 2 == 0);
+      assertThat(ids(test, Selection.stream("secret", 0))).as("call " + n).isEmpty();
+      if (hasFailed) {
+        test.done(erase(test));
+      }
+      assertThat(files(test)).as("call " + n).doesNotContain("secret", "gone");
+
+      TestStore copy = TestStore.open();
+      test.replicateTo(copy);
+      assertThat(copy.store.end()).isEqualTo(test.store.end());
+      for (TestStore each : List.of(test, copy)) {
+        assertThat(each.append("secret", "gone0").version()).isZero();
+        restart(each, n % 4 < 2);
+        assertThat(ids(each, Selection.stream("secret", 0))).containsExactly("0 gone0");
+        assertThat(ids(each, Selection.all(0))).hasSize(13);
+      }
+    }
+  }
+
+  @Test
+  void erase_onAPrimary_doesNotSetItApartFromItsReplica_butEndsACopy() throws IOException {
+    one.append("again", "gone");
+    one.append("secret", "a");
+    one.done(one.store.delete("again", EventStore.ANY_VERSION));
+    one.append("again", "kept");
+    one.done(one.store.delete("secret", EventStore.ANY_VERSION));
+    TestStore replica = TestStore.open();
+    one.replicateTo(replica);
+    BooleanSupplier isIntact = new StoreReplication(one.store).watchErasures();
+
+    one.done(erase(one));
+
+    assertThat(files(one)).doesNotContain("secret", "gone");
+    assertThat(isIntact.getAsBoolean()).isFalse();
+    assertThat(new StoreReplication(replica.store).firstLackingIn(one.store, () -> false))
+        .isEqualTo(-1);
+  }
+
+  @Test
+  void erase_keepsAStreamThatIsWrittenMeanwhile() throws IOException {
+    one.append("s", "old");
+    one.done(one.store.delete("s", EventStore.ANY_VERSION));
+    one.store.append("s", TestStore.event("new", ""), EventStore.ANY_VERSION);
+    one.done(erase(one));
+    assertThat(ids(one, Selection.stream("s", 0))).containsExactly("1 new");
   }
 
   @Test

@@ -118,10 +118,12 @@ class SearchMemoryTest extends SearchServers {
         .startsWith("-OOM");
     check(client, "CONFIG SET work-memory 256mb maxmemory 0", "OK");
     check(client, "HSET t:0 text " + "x".repeat(9 << 20), 1L);
-    assertThat(total(client, "texts", "*")).isEqualTo(29);
+    assertThat(run(client, "FT.SEARCH texts *")).asString().contains("lacks the document 't:0'");
     assertThat(run(client, "FT.INFO texts")).asString().contains("at most 8 MB", "t:0");
-    CommandTest.run(client, "HSET", "t:1", "text", "x ".repeat(300_001));
-    assertThat(total(client, "texts", "*")).isEqualTo(28);
+    CommandTest.run(client, "HSET", "t:0", "text", "x ".repeat(300_001));
+    assertThat(run(client, "FT.SEARCH texts x")).asString().contains("at most 300000 words");
+    check(client, "HSET t:0 text x", 0L);
+    assertThat(total(client, "texts", "*")).isEqualTo(30);
   }
 
   /**

@@ -21,8 +21,14 @@ export const gridColumns = (names, types, rows) => names.map((name, at) => {
 
 // The functions below serialize values without rounding.
 
-/** As in RFC 4180. NULL is an empty field, and an empty string is in quotes. */
-const csvCell = cell => (cell === null ? '' : /^$|[",\r\n]/.test(cell) ? `"${String(cell).replaceAll('"', '""')}"` : String(cell));
+/** Puts an apostrophe before a text that a spreadsheet would run as a formula. */
+const inert = text => (/^\s*[=+\-@]/.test(text) && !/^[-+](\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i.test(text) ? `'${text}` : text);
+
+/** As in RFC 4180. Some spreadsheets also split at semicolons and tabs. */
+const quoted = text => (/^$|[",;\t\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text);
+
+/** NULL is an empty field, and an empty string is in quotes. */
+const csvCell = cell => (cell === null ? '' : quoted(inert(String(cell))));
 const csv = rows => rows.map(row => `${row.map(csvCell).join(',')}\r\n`).join('');
 
 /** JSON has no bytes, so what is not UTF-8 gets the console's escapes. */
