@@ -37,7 +37,7 @@
     <jline.version>4.6.0</jline.version>
     <lz4.version>1.13.0</lz4.version>
     <protobuf.version>4.33.2</protobuf.version>
-    <ratis.version>3.3.0</ratis.version>
+    <ratis.version>3.3.1</ratis.version>
     <rocksdb.version>11.8.1</rocksdb.version>
     <snappy.version>1.1.10.12</snappy.version>
     <spring.version>6.2.19</spring.version>
@@ -405,7 +405,8 @@
     <dependency>
       <groupId>org.apache.ratis</groupId>
       <artifactId>ratis-metrics-default</artifactId>
-      <version>${ratis.version}</version>
+      <!-- Its sources are the same in 3.3.1, of which no jar could be resolved. -->
+      <version>3.3.0</version>
     </dependency>
 
     <!-- Annotations, and the APIs that @HydrionTest is written to -->

@@ -2,7 +2,6 @@ package io.hydrion.durability;
 
 import static io.hydrion.config.Directives.CLUSTER_QUARANTINE_SECONDS;
 import static io.hydrion.config.Directives.CLUSTER_QUARANTINE_SIZE;
-import static io.hydrion.config.Directives.DIR;
 
 import io.hydrion.config.Settings;
 import io.hydrion.execution.ServerContext;
@@ -167,7 +166,6 @@ public final class Quarantine {
       disk.createDirectory(directory());
       disk.rename(unfinished, file);
       disk.syncDirectory(directory());
-      disk.syncDirectory(settings.get(DIR));
       failure = null;
       LOG.warn(
           "Data that no other node is known to have, with {} keys, has been quarantined in {}. It"

@@ -260,7 +260,6 @@ public final class Backup {
     disk.rename(temporary, file);
     written.add(file);
     disk.syncDirectory(folder);
-    disk.syncDirectory(folder.toAbsolutePath().resolveSibling("."));
   }
 
   private Path writeFile(Disk to, String name, byte[] content) throws IOException {

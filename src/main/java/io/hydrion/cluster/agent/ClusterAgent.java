@@ -251,6 +251,7 @@ public final class ClusterAgent implements AutoCloseable {
         new Voters(
             id,
             directory,
+            disk,
             RaftEncryption.of(disk),
             bus,
             clock,

@@ -164,7 +164,7 @@ final class RaftTransport implements RaftServerRpc {
                 () -> {
                   try {
                     MessageLite reply = answer(question);
-                    markTerm();
+                    link.terms.mark(term());
                     return reply.toByteArray();
                   } catch (IOException e) {
                     throw new java.io.UncheckedIOException(e);
@@ -173,27 +173,45 @@ final class RaftTransport implements RaftServerRpc {
                 threads));
   }
 
-  private void markTerm() throws IOException {
+  private long term() throws IOException {
+    long term = 0;
     for (RaftGroupId group : server.getGroupIds()) {
-      link.terms.mark(server.getDivision(group).getInfo().getCurrentTerm());
+      term = server.getDivision(group).getInfo().getCurrentTerm();
     }
+    return term;
   }
 
   private MessageLite answer(byte[] question) throws IOException {
     byte operation = question.length == 0 ? 0 : question[0];
     byte[] body = Arrays.copyOfRange(question, Math.min(1, question.length), question.length);
     if (operation == Operation.VOTE.id) {
-      return server.requestVote(RequestVoteRequestProto.parseFrom(body));
+      MessageLite reply = server.requestVote(RequestVoteRequestProto.parseFrom(body));
+      link.terms.syncLog();
+      return reply;
     } else if (operation == Operation.APPEND.id) {
-      return server.appendEntries(
-          link.encryption.encrypt(AppendEntriesRequestProto.parseFrom(body)));
+      return append(AppendEntriesRequestProto.parseFrom(body));
     } else if (operation == Operation.SNAPSHOT.id) {
-      return server.installSnapshot(
-          link.encryption.encrypt(InstallSnapshotRequestProto.parseFrom(body)));
+      MessageLite reply =
+          server.installSnapshot(
+              link.encryption.encrypt(InstallSnapshotRequestProto.parseFrom(body)));
+      link.terms.syncSnapshots();
+      return reply;
     } else if (operation == Operation.ELECT.id) {
       return server.startLeaderElection(StartLeaderElectionRequestProto.parseFrom(body));
     }
     throw new IOException("unknown operation " + operation);
+  }
+
+  /**
+   * Ratis confirms entries even if this voter has voted in a later term while it wrote them, for a
+   * candidate that may lack them (RATIS-2644). The leader must not count that reply.
+   */
+  private MessageLite append(AppendEntriesRequestProto request) throws IOException {
+    AppendEntriesReplyProto reply = server.appendEntries(link.encryption.encrypt(request));
+    if (reply.getTerm() < term()) {
+      throw new IOException("the term has changed");
+    }
+    return reply;
   }
 
   private <T> T ask(Operation operation, RaftRpcRequestProto to, MessageLite request, Parser<T> as)
@@ -205,7 +223,7 @@ final class RaftTransport implements RaftServerRpc {
     } else if (!link.mayLead.getAsBoolean()) {
       throw new IOException("this node is stalled");
     }
-    markTerm();
+    link.terms.mark(term());
     byte[] body = request.toByteArray();
     byte[] message = new byte[1 + body.length];
     message[0] = operation.id;
@@ -222,6 +240,7 @@ final class RaftTransport implements RaftServerRpc {
 
   @Override
   public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
+    link.terms.syncLog(); // a candidate has voted for itself
     return ask(
         Operation.VOTE, request.getServerRequest(), request, RequestVoteReplyProto::parseFrom);
   }

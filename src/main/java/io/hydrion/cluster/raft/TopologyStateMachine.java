@@ -75,6 +75,17 @@ final class TopologyStateMachine extends BaseStateMachine {
     }
   }
 
+  /** Ratis calls this before it syncs its log, whose segment may be new. */
+  @Override
+  public CompletableFuture<Void> flush(long index) {
+    try {
+      terms.syncLog();
+      return CompletableFuture.completedFuture(null);
+    } catch (IOException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+  }
+
   Message message(TopologyChange change) throws IOException {
     return Message.valueOf(ByteString.copyFrom(encryption.encrypt(ClusterJson.write(change))));
   }

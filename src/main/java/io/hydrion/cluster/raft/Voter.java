@@ -129,6 +129,7 @@ public final class Voter implements AutoCloseable {
     try {
       terms.repair();
       server.start();
+      terms.syncStorage();
     } catch (IOException | RuntimeException e) {
       close(); // releases the Raft storage lock for the next attempt
       throw e;
@@ -191,6 +192,9 @@ public final class Voter implements AutoCloseable {
     RaftServerConfigKeys.Log.setPreallocatedSize(properties, BUFFER);
     RaftServerConfigKeys.Log.setWriteBufferSize(properties, SEGMENT);
     RaftServerConfigKeys.Log.Appender.setBufferByteLimit(properties, BUFFER);
+    // In a batch, Ratis can confirm the first entry, or one that replaces a truncated entry, before
+    // it is synced (RATIS-2906). Syncing each entry by itself avoids that.
+    RaftServerConfigKeys.Log.setForceSyncNum(properties, 1);
     RaftServerConfigKeys.Log.setPurgeUptoSnapshotIndex(properties, true);
     RaftServerConfigKeys.Snapshot.setAutoTriggerEnabled(properties, true);
     RaftServerConfigKeys.Snapshot.setAutoTriggerThreshold(properties, CHANGES_MAX);

@@ -5,6 +5,7 @@ import io.hydrion.cluster.bus.ClusterBus.Kind;
 import io.hydrion.cluster.bus.ClusterJson;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.util.io.Disk;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -62,6 +63,7 @@ public final class Voters {
 
   private final String id;
   private final Path directory;
+  private final Disk disk;
   private final RaftEncryption encryption;
   private final ClusterBus bus;
   private final Clock clock;
@@ -93,6 +95,7 @@ public final class Voters {
   public Voters(
       String id,
       Path directory,
+      Disk disk,
       RaftEncryption encryption,
       ClusterBus bus,
       Clock clock,
@@ -102,6 +105,7 @@ public final class Voters {
       BiConsumer<String, Topology> listener) {
     this.id = id;
     this.directory = directory;
+    this.disk = disk;
     this.encryption = encryption;
     this.bus = bus;
     this.clock = clock;
@@ -163,7 +167,7 @@ public final class Voters {
                 clock,
                 new FollowerAcks(),
                 encryption,
-                new TermGuard(directory, group),
+                new TermGuard(disk, directory, group),
                 () -> mayLead.getAsBoolean()),
             topology -> listener.accept(of, topology));
     try {

@@ -248,7 +248,6 @@ final class AofFiles {
 
   void createDirectory() throws IOException {
     disk.createDirectory(directory);
-    disk.syncDirectory(dir);
   }
 
   void syncDirectory() throws IOException {

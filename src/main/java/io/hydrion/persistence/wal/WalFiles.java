@@ -233,10 +233,6 @@ final class WalFiles {
 
   void createDirectory() throws IOException {
     disk.createDirectory(directory);
-    Path parent = directory.getParent();
-    if (parent != null) {
-      disk.syncDirectory(parent);
-    }
   }
 
   void syncDirectory() throws IOException {

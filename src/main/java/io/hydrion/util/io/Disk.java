@@ -55,7 +55,7 @@ public interface Disk {
    */
   List<String> list(Path directory) throws IOException;
 
-  /** Creates a directory unless it exists; its parent must exist. */
+  /** Creates a directory unless it exists, and makes that durable. Its parent must exist. */
   void createDirectory(Path directory) throws IOException;
 
   /** Renames a file atomically, replacing any file with the new name. */
@@ -77,6 +77,14 @@ public interface Disk {
    * @throws java.nio.file.FileSystemException when another process has locked it
    */
   Closeable lock(Path file) throws IOException;
+
+  /**
+   * Returns this disk if its files are in the file system, and else one whose files are. That is
+   * needed to rename a directory.
+   */
+  default Disk onFileSystem() {
+    return new FileDisk();
+  }
 
   /** A file that is written sequentially. */
   interface Output extends Closeable {

@@ -552,6 +552,11 @@ public final class EncryptedDisk implements Disk {
   }
 
   @Override
+  public Disk onFileSystem() {
+    return new EncryptedDisk(disk.onFileSystem(), keys);
+  }
+
+  @Override
   public void syncDirectory(Path directory) throws IOException {
     disk.syncDirectory(directory);
   }

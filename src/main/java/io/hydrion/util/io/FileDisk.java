@@ -114,6 +114,11 @@ public class FileDisk implements Disk {
         throw new NotDirectoryException(directory.toString());
       }
     }
+    // Sync even if it exists: its creator may have been killed before it could.
+    Path parent = directory.toAbsolutePath().resolveSibling(".");
+    if (Files.isReadable(parent)) {
+      syncDirectory(parent);
+    }
   }
 
   @Override
@@ -132,6 +137,11 @@ public class FileDisk implements Disk {
       channel.truncate(size);
       channel.force(true);
     }
+  }
+
+  @Override
+  public Disk onFileSystem() {
+    return this;
   }
 
   @Override

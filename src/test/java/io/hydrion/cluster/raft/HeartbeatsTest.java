@@ -14,6 +14,7 @@ import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.SimulatedDisk;
+import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -85,6 +86,7 @@ class HeartbeatsTest {
         new Voters(
             "new",
             DIRECTORY,
+            new FileDisk(),
             new RaftEncryption(null),
             own,
             clock,

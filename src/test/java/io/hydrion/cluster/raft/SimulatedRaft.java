@@ -178,6 +178,9 @@ public final class SimulatedRaft {
   public static void repair(TermGuard terms) {}
 
   @Replaces(TermGuard.class)
+  public static void syncStorage(TermGuard terms) {}
+
+  @Replaces(TermGuard.class)
   public static void mark(TermGuard terms, long term) {}
 
   @Replaces(Voter.class)

@@ -3,6 +3,7 @@ package io.hydrion.cluster.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.util.io.FileDisk;
 import java.nio.file.Path;
 import java.util.UUID;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
@@ -16,7 +17,9 @@ import org.junit.jupiter.api.Test;
 class TopologyStateMachineTest {
   private final TopologyStateMachine machine =
       new TopologyStateMachine(
-          new RaftEncryption(null), new TermGuard(Path.of(""), new UUID(0, 0)), topology -> {});
+          new RaftEncryption(null),
+          new TermGuard(new FileDisk(), Path.of(""), new UUID(0, 0)),
+          topology -> {});
 
   private void apply(long index, String json) {
     LogEntryProto entry =

@@ -14,8 +14,12 @@ import io.hydrion.cluster.controller.Heartbeat;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.testing.ForgetfulDisk;
 import io.hydrion.testing.Integration;
+import io.hydrion.testing.NeedsPosix;
 import io.hydrion.testing.TestKeys;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -23,6 +27,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -31,15 +36,20 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftGroupIdProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.proto.RaftProtos.TermIndexProto;
 import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.apache.ratis.util.CodeInjectionForTesting;
 import org.apache.ratis.util.FileUtils;
+import org.apache.ratis.util.ProtoUtils;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -55,6 +65,7 @@ class VotersTest {
   private final Map<String, ClusterBus> buses = new ConcurrentHashMap<>();
   private final Map<String, Long> epochs = new ConcurrentHashMap<>();
   private final List<Voters> nodes = new ArrayList<>();
+  private Disk disk = new FileDisk();
 
   @AfterEach
   void closeAll() {
@@ -74,6 +85,7 @@ class VotersTest {
         new Voters(
             id,
             directory.resolve(id),
+            disk,
             encryption,
             bus,
             clock,
@@ -84,6 +96,96 @@ class VotersTest {
     bus.serve(Kind.VOTE, voting::answer);
     nodes.add(voting);
     return voting;
+  }
+
+  @Test
+  void founderThatStopsBeforeItsFirstElection_leadsAfterARestart() throws IOException {
+    Voters founder = node("a");
+    founder.start(CLUSTER.toString(), Voter.Start.FOUND);
+    founder.close();
+    buses.get("a").close();
+
+    Voters restarted = node("a");
+    restarted.start(CLUSTER.toString(), Voter.Start.CONTINUE);
+    await().atMost(Duration.ofSeconds(20)).until(requireNonNull(restarted.voter())::isLeader);
+  }
+
+  /** Starts the voters a and b, and returns a, which leads. */
+  private Voter leaderOfTwo() throws IOException {
+    Voters first = node("a");
+    node("b");
+    first.start(CLUSTER.toString(), Voter.Start.FOUND);
+    Voter leader = requireNonNull(first.voter());
+    await().atMost(AWAIT_TIMEOUT).until(leader::isLeader);
+    first.remoteVoters(leader).begin("b").join();
+    leader.setVoters(Set.of("a", "b")).join();
+    return leader;
+  }
+
+  @Test
+  @NeedsPosix
+  void committedChangeAndVote_surviveAPowerCut(@TempDir Path scratch) throws IOException {
+    ForgetfulDisk forgetful = new ForgetfulDisk(scratch);
+    disk = forgetful;
+    Voter leader = leaderOfTwo();
+    leader.propose(share("early", "kept")).join();
+    forgetful.copyAfterPowerCut(directory.resolve("a"), directory.resolve("a-cut"));
+    forgetful.copyAfterPowerCut(directory.resolve("b"), directory.resolve("b-cut"));
+    assertThat(holding("a-cut", "kept")).isNotEmpty();
+    assertThat(holding("b-cut", "kept")).isNotEmpty();
+
+    leader.transferLeadership("b");
+    await().atMost(AWAIT_TIMEOUT).until(requireNonNull(nodes.get(1).voter())::isLeader);
+    forgetful.copyAfterPowerCut(directory.resolve("a"), directory.resolve("a-voted"));
+    assertThat(files("a-voted").resolve("raft-meta")).content().contains("votedFor=b");
+  }
+
+  /** The voter may have voted in the new term, for a candidate that lacks the entry. */
+  @Test
+  void entry_isNotConfirmedByAVoterWhoseTermRisesWhileItIsWritten() throws Exception {
+    Voter leader = leaderOfTwo();
+    Voter follower = requireNonNull(nodes.get(1).voter());
+    long term = leader.term();
+    byte[] heartbeat =
+        AppendEntriesRequestProto.newBuilder()
+            .setLeaderTerm(term + 1)
+            .setServerRequest(
+                RaftRpcRequestProto.newBuilder()
+                    .setRequestorId(RaftPeerId.valueOf("c").toByteString())
+                    .setReplyId(RaftPeerId.valueOf("b").toByteString())
+                    .setRaftGroupId(
+                        ProtoUtils.toRaftGroupIdProtoBuilder(RaftGroupId.valueOf(CLUSTER))))
+            .build()
+            .toByteArray();
+    byte[] message = ByteBuffer.allocate(1 + heartbeat.length).put((byte) 2).put(heartbeat).array();
+    AtomicBoolean hasEntry = new AtomicBoolean();
+    String received = "RaftServerImpl.appendEntries";
+    String written = received + ".logComplete";
+    CodeInjectionForTesting.put(
+        received,
+        (self, from, arguments) -> {
+          hasEntry.set(Arrays.toString(arguments).contains("stateMachineLogEntry"));
+          return true;
+        });
+    CodeInjectionForTesting.put(
+        written,
+        (self, from, arguments) -> {
+          if (hasEntry.getAndSet(false) && follower.term() == term) {
+            buses
+                .get("a")
+                .ask("127.0.0.1:" + buses.get("b").port(), Kind.RAFT, message, 2000)
+                .join();
+          }
+          return true;
+        });
+    try {
+      CompletableFuture<Topology> change = leader.propose(share("late", "unconfirmed"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> follower.term() > term && change.isDone());
+      assertThat(change).isCompletedExceptionally();
+    } finally {
+      CodeInjectionForTesting.remove(received);
+      CodeInjectionForTesting.remove(written);
+    }
   }
 
   @Test

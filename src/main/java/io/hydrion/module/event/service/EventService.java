@@ -20,8 +20,6 @@ import io.hydrion.module.event.store.StorePeers;
 import io.hydrion.module.event.store.StoreReads;
 import io.hydrion.module.event.store.StoreReplication;
 import io.hydrion.util.io.Disk;
-import io.hydrion.util.io.EncryptedDisk;
-import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.time.Clock;
 import io.hydrion.util.time.LogThrottle;
@@ -82,12 +80,7 @@ public final class EventService implements AutoCloseable {
   private boolean isCopying;
 
   public EventService(ModuleContext context) {
-
-    // The store renames whole directories, so it needs the real file system.
-    disk =
-        context.environment().disk() instanceof EncryptedDisk encrypted
-            ? new EncryptedDisk(new FileDisk(), encrypted.keys())
-            : new FileDisk();
+    disk = context.environment().disk().onFileSystem(); // a full sync renames directories
     settings = context.environment().settings();
     clock = context.environment().clock();
     readMemory = new ReadMemory(context.data().budget().work());
@@ -394,6 +387,7 @@ public final class EventService implements AutoCloseable {
       if (disk.exists(directory(COPY))) {
         disk.rename(directory(COPY), directory(""));
       }
+      disk.syncDirectory(directory("").resolveSibling("."));
       delete(directory(OLD));
     } finally {
       lock.unlock();
