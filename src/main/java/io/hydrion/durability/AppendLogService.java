@@ -268,8 +268,10 @@ public final class AppendLogService implements AutoCloseable {
       rdbSaver.load();
       return;
     }
+    PlugInLogs.requireKnown(disk, settings);
     LogDirectory directory = directory();
     createDirectory();
+    PlugInLogs.mark(disk, settings, backend);
     if (directory.exists()) {
       wanted = true;
       load(directory);
@@ -345,6 +347,7 @@ public final class AppendLogService implements AutoCloseable {
 
   /** Prepares an append log that becomes active when the next rewrite starts. */
   private void prepare() throws IOException {
+    PlugInLogs.mark(disk, settings, backend);
     AppendLog next = new AppendLog(directory(), context.clock(), policy());
     next.prepare(endPosition);
     pending = next;
@@ -616,6 +619,7 @@ public final class AppendLogService implements AutoCloseable {
    * permit.
    */
   void purge() throws IOException {
+    PlugInLogs.requireKnown(disk, settings);
     if (hasOtherLog()) {
       throw new IOException("there is an append log in another format than log-format; remove it");
     }

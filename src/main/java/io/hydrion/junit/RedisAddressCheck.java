@@ -2,6 +2,7 @@ package io.hydrion.junit;
 
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -39,11 +40,10 @@ final class RedisAddressCheck {
    * which may hold passwords.
    */
   void run() {
-    List<String> unchecked = split(value(UNCHECKED)).toList();
     List<String> foreign =
         properties
             .names()
-            .filter(name -> unchecked.stream().noneMatch(name::startsWith))
+            .filter(isChecked())
             .filter(name -> !addresses(name).allMatch(this::isOwn))
             .distinct()
             .sorted()
@@ -62,6 +62,23 @@ final class RedisAddressCheck {
         If a property is harmless, list its name in %s. See docs/guides/spring.md.\
         """
             .formatted(String.join(", ", foreign), remedy, UNCHECKED));
+  }
+
+  private Predicate<String> isChecked() {
+    List<String> unchecked = split(value(UNCHECKED)).toList();
+    return name -> unchecked.stream().noneMatch(name::startsWith);
+  }
+
+  /** Throws for a bean that takes the place of the properties, unless it is listed as harmless. */
+  void refuseBean(String name) {
+    if (isChecked().test(name)) {
+      throw new IllegalStateException(
+          """
+          @HydrionTest has stopped this test, because it could reach a real Redis through the bean %s.
+          Leave that bean out of the test. If it is harmless, list its name in %s. See docs/guides/spring.md.\
+          """
+              .formatted(name, UNCHECKED));
+    }
   }
 
   /** The Redis servers that a property names. A file's name stands for the servers in that file. */

@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.ParameterContext;
 import org.springframework.beans.factory.config.BeanDefinition;
+import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.beans.factory.support.RootBeanDefinition;
 import org.springframework.context.ApplicationContext;
@@ -24,6 +25,7 @@ import org.springframework.test.context.ContextCustomizerFactory;
 import org.springframework.test.context.MergedContextConfiguration;
 import org.springframework.test.context.TestContextAnnotationUtils;
 import org.springframework.test.context.junit.jupiter.SpringExtension;
+import org.springframework.util.ClassUtils;
 
 /**
  * Makes the servers of a {@link HydrionTest} a part of Spring's context. Spring finds this class in
@@ -97,9 +99,10 @@ final class SpringSupport implements ContextCustomizerFactory {
       if (!deployment.isCluster() && (spec.replicas() > 0 || usesSentinel(environment))) {
         addresses.addAll(deployment.sentinelAddresses());
       }
+      RedisAddressCheck check = new RedisAddressCheck(new SpringProperties(environment), addresses);
       // This runs after @PropertySource files have been read, and before clients are created.
-      context.addBeanFactoryPostProcessor(
-          any -> new RedisAddressCheck(new SpringProperties(environment), addresses).run());
+      context.addBeanFactoryPostProcessor(any -> check.run());
+      beans.addBeanPostProcessor(new BeanCheck(check));
     }
 
     private LocalDeployment start(DefaultListableBeanFactory beans, boolean needsSentinel) {
@@ -112,6 +115,22 @@ final class SpringSupport implements ContextCustomizerFactory {
       primary.setScope(BeanDefinition.SCOPE_PROTOTYPE);
       beans.registerBeanDefinition("hydrionTestPrimary", primary);
       return deployment;
+    }
+  }
+
+  /** Checks the addresses that beans supply, before a client is created from them. */
+  private record BeanCheck(RedisAddressCheck check) implements BeanPostProcessor {
+    @Override
+    public Object postProcessBeforeInitialization(Object bean, String name) {
+      String type = bean.getClass().getSimpleName();
+      if (type.endsWith("RedisProperties")) {
+        check.run(); // a DynamicPropertyRegistrar may have added properties since the first check
+      } else if (!type.startsWith("Properties") // Spring Boot's own, which read the properties
+          && ClassUtils.getAllInterfacesAsSet(bean).stream()
+              .anyMatch(it -> it.getSimpleName().endsWith("RedisConnectionDetails"))) {
+        check.refuseBean(name);
+      }
+      return bean;
     }
   }
 

@@ -106,7 +106,7 @@ class DeploymentTest {
 
     Config config = load(arguments, environment);
     assertFindsOthers(config, "hydrion:6379 node:6379");
-    assertThat(new Settings(config).get(CLUSTER_SPLIT_COMMANDS)).isTrue();
+    assertThat(new Settings(config).get(CLUSTER_SPLIT_COMMANDS)).isFalse();
     assertThat(service.has("ports") || service.has("container_name")).isFalse();
     for (String program : List.of("entrypoint", "node", "healthcheck")) {
       assertThat(Files.isExecutable(Path.of("docker", program))).isTrue();

@@ -7,9 +7,15 @@ import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.cluster.topology.LocalQuorum;
 import io.hydrion.config.Config;
+import io.hydrion.config.Settings;
+import io.hydrion.persistence.log.LogDirectory;
+import io.hydrion.persistence.log.PersistenceBackend;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.testing.TestPorts;
+import io.hydrion.util.SettingsView;
+import io.hydrion.util.io.Disk;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.DriverManager;
@@ -140,6 +146,27 @@ class DurableByDefaultTest {
     try (Hydrion node = TestServers.start(config, new LocalQuorum())) {
       assertThat(KeptServers.info(node.client(), "aof_enabled")).isEqualTo("1");
     }
+  }
+
+  @Test
+  void logOfAMissingPlugIn_stopsTheStart() throws IOException {
+    PersistenceBackend plugIn =
+        new PersistenceBackend() {
+          @Override
+          public String name() {
+            return "deflate";
+          }
+
+          @Override
+          public LogDirectory directory(Disk disk, SettingsView settings) {
+            throw new AssertionError("a mark needs no log");
+          }
+        };
+    PlugInLogs.mark(disk, new Settings(KeptServers.config(directory)), plugIn);
+    disk = disk.afterPowerCut();
+
+    assertThatThrownBy(() -> start("appendonly", "yes").close())
+        .hasMessageContainingAll("'deflate'", "deflate.log-format");
   }
 
   @Test

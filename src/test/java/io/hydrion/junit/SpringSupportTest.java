@@ -11,6 +11,8 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
+import org.springframework.test.context.DynamicPropertyRegistrar;
+import org.springframework.test.context.support.DynamicPropertyRegistrarBeanInitializer;
 import org.springframework.test.context.support.TestPropertySourceUtils;
 
 /**
@@ -82,6 +84,37 @@ class SpringSupportTest {
 
     assertThatThrownBy(context::refresh)
         .hasMessageContaining("spring.data.redis.url, spring.redis.redisson.file");
+  }
+
+  /** Has the name of Spring Boot's interface. */
+  private interface RedisConnectionDetails {}
+
+  private record ContainerDetails() implements RedisConnectionDetails {}
+
+  private record PropertiesRedisConnectionDetails() implements RedisConnectionDetails {}
+
+  private record RedisProperties() {}
+
+  @Test
+  void connectionDetails_ofTheApplication_stopTheContext() {
+    context.registerBean("boot", PropertiesRedisConnectionDetails.class);
+    context.registerBean("allowed", ContainerDetails.class);
+    context.registerBean("container", ContainerDetails.class);
+    prepare("hydrion.test.unchecked=allowed");
+
+    assertThatThrownBy(context::refresh).hasMessageContaining("through the bean container");
+  }
+
+  @Test
+  void propertyThatABeanRegisters_stopsTheContext() {
+    context.registerBean(
+        DynamicPropertyRegistrar.class,
+        () -> registry -> registry.add("spring.data.redis.host", () -> "real"));
+    context.registerBean(DynamicPropertyRegistrarBeanInitializer.class);
+    context.registerBean(RedisProperties.class);
+    prepare("");
+
+    assertThatThrownBy(context::refresh).hasMessageContaining("through spring.data.redis.host");
   }
 
   @Test

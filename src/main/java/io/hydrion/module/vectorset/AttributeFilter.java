@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
+import io.hydrion.memory.NoMemoryException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,8 +28,8 @@ public final class AttributeFilter {
   static final Object NULL = new Object();
 
   /**
-   * The maximum attribute length that filters parse, in bytes. A longer attribute matches no
-   * expression that names a field.
+   * The maximum attribute length that filters parse, in bytes. A longer one fails a search whose
+   * expression names a field.
    */
   private static final int ATTRIBUTE_MAX = 1 << 20;
 
@@ -87,7 +88,10 @@ public final class AttributeFilter {
    * they were.
    */
   private boolean read(byte[] attribute, Object[] values) {
-    String text = attribute.length > ATTRIBUTE_MAX ? "" : new String(attribute, UTF_8);
+    if (attribute.length > ATTRIBUTE_MAX) {
+      throw NoMemoryException.forWork("a filter cannot read an attribute of more than 1 MB");
+    }
+    String text = new String(attribute, UTF_8);
     if (!text.stripLeading().startsWith("{")) {
       return false;
     }

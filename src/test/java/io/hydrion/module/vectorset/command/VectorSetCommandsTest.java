@@ -36,6 +36,14 @@ class VectorSetCommandsTest extends StoreServers {
   }
 
   @Test
+  void filter_failsOnAnAttributeThatIsTooLongToRead() {
+    HydrionClient client = start("a").client();
+    check(
+        client, "VADD v VALUES 1 1 e SETATTR {\"n\":1,\"x\":\"" + "x".repeat(1 << 20) + "\"}", 1L);
+    assertThat(run(client, "VSIM v ELE e FILTER .n==1")).asString().contains("more than 1 MB");
+  }
+
+  @Test
   void recordedSession_isAnsweredAsByRedis() throws IOException {
     HydrionClient client = start("a").client();
     assertThat(RecordedSession.differences("vectorset", words -> CommandTest.run(client, words)))

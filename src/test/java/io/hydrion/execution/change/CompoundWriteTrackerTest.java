@@ -1,4 +1,4 @@
-package io.hydrion.module.search.service;
+package io.hydrion.execution.change;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
