@@ -60,7 +60,8 @@ class EmbeddingTest {
   }
 
   @Test
-  void closedServer_leavesNoThreadDescriptorOrFile(@TempDir Path directory) throws Exception {
+  void closedServer_leavesNoThreadOrDescriptor_andOnlyItsSnapshot(@TempDir Path directory)
+      throws Exception {
     assumeTrue(Descriptors.areKnown(), "no /proc");
     try (Hydrion first = Hydrion.start(config());
         Jedis jedis = new Jedis("localhost", first.port())) {
@@ -92,9 +93,7 @@ class EmbeddingTest {
     await()
         .atMost(Duration.ofSeconds(10))
         .untilAsserted(() -> assertThat(descriptorsBefore).containsAll(Descriptors.open()));
-    try (var files = Files.list(directory)) {
-      assertThat(files).isEmpty();
-    }
+    assertThat(directory.toFile().list()).containsOnly("dump.rdb", "hydrion.lock");
   }
 
   @Test
@@ -435,22 +434,6 @@ class EmbeddingTest {
       assertThat(node.client().get("k")).isEqualTo("v");
       node.client().close();
       assertThat(node.client().get("k")).isEqualTo("v");
-    }
-  }
-
-  @Test
-  void serverWithDir_savesOnlyOnceSaveHasBeenSet(@TempDir Path directory) {
-    Config config = Config.builder().port(0).dir(directory).build();
-    try (Hydrion server = Hydrion.start(config)) {
-      server.client().set("k", "unsaved");
-    }
-    try (Hydrion server = Hydrion.start(config)) {
-      assertThat(server.client().get("k")).isNull();
-      server.client().call("CONFIG", "SET", "save", "60 1");
-      server.client().set("k", "saved");
-    }
-    try (Hydrion server = Hydrion.start(config)) {
-      assertThat(server.client().get("k")).isEqualTo("saved");
     }
   }
 

@@ -118,6 +118,11 @@ public final class KeyWalk {
       return true;
     }
 
+    /** Whether steps should finish their slots in a sharded cluster. */
+    protected boolean wantsWholeSlots() {
+      return false;
+    }
+
     /**
      * Charges extra work done by this visitor against the work limit that ends the current page of
      * keys.
@@ -235,13 +240,14 @@ public final class KeyWalk {
           key -> visit(Objects.requireNonNull(partition), key, reader);
       reader.now = clock.millis();
       long until = reader.work + STEP;
+      int slotWork = cluster != null && reader.wantsWholeSlots() ? SLOT_WORK_MAX : 0;
       ColdKeys cold = partition != null ? partition.cold() : null;
       boolean readsDisk = cold != null && cold.absent() > 0;
       int bucketWork = readsDisk ? DISK_READ : 1;
       BooleanSupplier wantsMore =
           () -> {
             reader.work += bucketWork;
-            return reader.work < until + (cluster == null ? 0 : SLOT_WORK_MAX);
+            return reader.work < until + slotWork;
           };
       while (reader.work < until && goesOn() && keyspace.shardIndexOfSlot(slot) == shard) {
         if (partition == null || partition.slotSize(slot) == 0) {

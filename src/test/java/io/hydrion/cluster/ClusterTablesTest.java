@@ -152,7 +152,18 @@ class ClusterTablesTest extends TwoNodes {
   }
 
   @Test
+  void page_hasAllKeysOfASlot_soThatItSplitsNoTransaction() {
+    String page = call(second, "TABLE.SCAN " + slot("a") + " KEYS h:{a}*");
+    assertThat(page).startsWith("[0, ");
+    assertThat(page.split("h:\\{a}", -1)).hasSize(1 + HASHES - 1000);
+  }
+
+  @Test
   void slotThatMovesKeyByKey_failsTheLoad() {
+    // Only a slot with this many keys takes several pages.
+    second
+        .client()
+        .call("EVAL", "for i = 1, 40000 do redis.call('SET', '{a}' .. i, i) end", "1", "a");
     String page = call(second, "TABLE.SCAN " + slot("a") + " KEYS *");
     String cursor = page.substring(1, page.indexOf(','));
     long ofOtherSeed = Long.parseLong(cursor) ^ (1L << 20);

@@ -520,6 +520,12 @@ class SavingTest {
       return super.create(file);
     }
 
+    /** The event store has another disk, which works. */
+    @Override
+    public Disk onFileSystem() {
+      return new WindowsDisk();
+    }
+
     @Override
     public RandomInput openRandom(Path file) throws IOException {
       int max = bytesReadMax;

@@ -11,9 +11,11 @@ import io.hydrion.Hydrion;
 import io.hydrion.cli.BackupTool;
 import io.hydrion.cli.Main;
 import io.hydrion.module.event.AppendResult;
+import io.hydrion.module.event.SyncPolicy;
 import io.hydrion.module.event.index.EventIndex;
 import io.hydrion.module.event.segment.Digest;
 import io.hydrion.module.event.segment.OpenFiles;
+import io.hydrion.module.event.store.EventStore;
 import io.hydrion.module.table.format.TableLog;
 import io.hydrion.module.vectorset.VectorIndex;
 import io.hydrion.module.vectorset.VectorMetric;
@@ -215,8 +217,8 @@ class WrittenFilesTest {
       case "event record" ->
           write(EVENTS).records(code -> code != GROUP && !OF_SEGMENT.contains(code));
       case "consumer group record" -> write(GROUPS).records(code -> code == GROUP);
-      case "event segment" -> // DISK.PURGE ends the first segment.
-          write(EVENTS + "DISK.PURGE").read(".*\\.events").substring(0, WalDirectory.SEGMENT_HEAD)
+      case "event segment" ->
+          write(EVENTS).endSegment().read(".*\\.events").substring(0, WalDirectory.SEGMENT_HEAD)
               + records(code -> code == 6 || code == 7);
       case "event index" -> eventIndex();
       case "event copy" -> backUp().fields("shard-0.rdb", "hydrion-events");
@@ -235,6 +237,13 @@ class WrittenFilesTest {
   private WrittenFilesTest write(String commands, String... settings) {
     try (Hydrion server = KeptSamples.start(directory, settings)) {
       run(server, commands);
+    }
+    return this;
+  }
+
+  private WrittenFilesTest endSegment() throws IOException {
+    try (EventStore store = EventStore.open(directory.resolve("events"), SyncPolicy.everyWrite())) {
+      store.purge().join();
     }
     return this;
   }

@@ -1,5 +1,6 @@
 package io.hydrion.testing;
 
+import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicLong;
@@ -26,6 +27,12 @@ public final class FullDisk extends WindowsDisk {
   @Override
   public Output append(Path file) throws IOException {
     return new Limited(super.append(file));
+  }
+
+  /** The event store has another disk, which has space. */
+  @Override
+  public Disk onFileSystem() {
+    return new WindowsDisk();
   }
 
   private final class Limited implements Output {

@@ -120,7 +120,7 @@ final class ShardContent extends CheckedKeys {
           if (!slots.get(ShardMap.slot(stream))) {
             return;
           }
-          if (record.kind() == EventRecord.Kind.RESET) {
+          if (record.kind() == EventRecord.Kind.RESET && !record.isBlank()) {
             resets.merge(new ByteKey(stream), record.position(), Math::max);
           } else if (record.position() > resets.getOrDefault(new ByteKey(stream), -1L)) {
             handler.accept(record);

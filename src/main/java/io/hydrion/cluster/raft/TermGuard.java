@@ -1,14 +1,12 @@
 package io.hydrion.cluster.raft;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.nio.file.StandardOpenOption.WRITE;
 
 import io.hydrion.util.io.AtomicFile;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
 import java.io.Reader;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -78,9 +76,8 @@ final class TermGuard {
   void syncSnapshots() throws IOException {
     Path snapshots = storage.resolve("sm");
     for (String name : disk.list(snapshots)) {
-      try (FileChannel file = FileChannel.open(snapshots.resolve(name), WRITE)) {
-        file.force(true);
-      }
+      Path file = snapshots.resolve(name);
+      new FileDisk().truncate(file, Files.size(file)); // truncating to the same size syncs it
     }
     disk.syncDirectory(snapshots);
     disk.syncDirectory(storage);

@@ -334,12 +334,17 @@ public final class EventRecord {
     return isOf(NO_STREAM);
   }
 
+  /** Whether a stream's name is that of {@linkplain #isBlank() blank} records. */
+  public static boolean isBlank(byte[] stream) {
+    return Arrays.equals(stream, NO_STREAM);
+  }
+
   /** Whether another store's record is the same as this one, as far as purges have left them. */
   public boolean isSameAs(Kind kind, long version, long timeMillis, byte[] stream, byte[] id) {
     boolean lacksId =
         (kind() == Kind.ERASED && !hasId()) || (kind == Kind.ERASED && id.length == 0);
     return isBlank()
-        || Arrays.equals(stream, NO_STREAM)
+        || isBlank(stream)
         || (version() == version
             && timeMillis() == timeMillis
             && isOf(stream)

@@ -165,7 +165,7 @@ public final class EventSubscriptions {
     @Override
     public void onNext(List<Event> events) {
       if (session.isLimited() && session.auth().account() != user) {
-        finish("NOPERM the client has logged in as another user; subscribe again");
+        finish("ERR the client has logged in as another user; subscribe again");
         return;
       }
       RespWriter out = new RespWriter();

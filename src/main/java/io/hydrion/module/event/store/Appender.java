@@ -601,8 +601,8 @@ final class Appender {
         switch (request.kind) {
           case SNAPSHOT, NO_SNAPSHOT, RETENTION -> false;
           // Do not copy a reset record: it applies only to the store that the event stream came
-          // from.
-          case RESET -> true;
+          // from. A blank one is restored, so that the log ends where it did.
+          case RESET -> !EventRecord.isBlank(request.streamName) || request.position() < next;
           case GROUP -> !canRestoreGroup(request);
           case DELETION -> version <= index.deletedBefore(stream);
           case EVENT, ERASED -> version < nextVersion && hasVersion(request, original);

@@ -148,6 +148,11 @@ final class KeyScan {
     }
 
     @Override
+    protected boolean wantsWholeSlots() {
+      return true;
+    }
+
+    @Override
     protected void visit(Partition partition, Entry key) {
       if (!source.includes(key)) {
         return;

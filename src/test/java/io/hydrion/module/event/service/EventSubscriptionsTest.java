@@ -129,7 +129,7 @@ class EventSubscriptionsTest {
     reader.call("EVENT.SUBSCRIBE", "a");
     assertThat(reader.call("AUTH", "other", "secret")).isEqualTo("+OK\r\n");
     append("a", "private");
-    assertThat(next()).asString().startsWith("[event.error, a, NOPERM ");
+    assertThat(next()).asString().startsWith("[event.error, a, ERR the client has logged in");
     assertThat(next()).isEqualTo(List.of("event.unsubscribe", "a", 0L));
   }
 
