@@ -108,7 +108,8 @@ class ClusterReplicasTest extends RealNodes {
     call(node, "SET a 2");
     awaitReply(founder, "DEBUG DIGEST", call(node, "DEBUG DIGEST"));
     call(founder, "CLIENT PAUSE 1000000 WRITE");
-    call(node, "EVENT.APPEND orders lost");
+    call(node, "CONFIG SET min-replicas-sync-timeout 1");
+    assertThat(call(node, "EVENT.APPEND orders lost")).startsWith("UNCONFIRMED");
     node.close();
     awaitReply(founder, "ROLE", "master,");
     call(founder, "CLIENT UNPAUSE");

@@ -25,6 +25,7 @@ import io.hydrion.persistence.wal.WalDirectory;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.replication.Replication;
 import io.hydrion.testing.Integration;
+import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
@@ -242,7 +243,8 @@ class WrittenFilesTest {
   }
 
   private WrittenFilesTest endSegment() throws IOException {
-    try (EventStore store = EventStore.open(directory.resolve("events"), SyncPolicy.everyWrite())) {
+    try (EventStore store =
+        EventStore.open(directory.resolve("events"), SyncPolicy.everyWrite(), new ManualClock())) {
       store.purge().join();
     }
     return this;

@@ -250,7 +250,7 @@ class SearchCommandsTest extends SearchServers {
     check(client, "FT.CREATE i FILTER strlen(format('%s%s%s',@t,@t,@t))>0 SCHEMA g TAG", "OK");
     check(client, "HSET small t x", 1L);
     check(client, "HSET large t " + "x".repeat(1 << 20), 1L);
-    assertThat(total(client, "i", "*")).isEqualTo(1);
+    assertThat(run(client, "FT.SEARCH i *")).asString().contains("lacks the document 'large'");
     assertThat(figure(client, "i", "hash_indexing_failures")).isEqualTo(1);
   }
 
