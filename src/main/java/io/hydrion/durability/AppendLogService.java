@@ -237,6 +237,21 @@ public final class AppendLogService implements AutoCloseable {
     }
   }
 
+  /**
+   * Blocks until the append log is complete and all changes so far are fsynced. Under {@code
+   * appendfsync no}, they need not be fsynced.
+   */
+  void sync() throws IOException {
+    aofRewriter.awaitLog();
+    journal.flush();
+    AppendLog current = log();
+    if (current == null
+        || isIncomplete()
+        || !(current.policy() == FsyncPolicy.NO ? current.failure() == null : current.sync())) {
+      throw new IOException("the append log cannot be written; see the server's log");
+    }
+  }
+
   // ---- startup and shutdown
 
   /**
@@ -253,8 +268,10 @@ public final class AppendLogService implements AutoCloseable {
       rdbSaver.load();
       return;
     }
+    PlugInLogs.requireKnown(disk, settings);
     LogDirectory directory = directory();
     createDirectory();
+    PlugInLogs.mark(disk, settings, backend);
     if (directory.exists()) {
       wanted = true;
       load(directory);
@@ -321,7 +338,7 @@ public final class AppendLogService implements AutoCloseable {
     }
   }
 
-  private void startWithSnapshot() throws IOException {
+  void startWithSnapshot() throws IOException {
     wanted = true;
     if (!aofRewriter.rewrite()) {
       throw new IOException("The AOF cannot be started, see the server's log");
@@ -330,6 +347,7 @@ public final class AppendLogService implements AutoCloseable {
 
   /** Prepares an append log that becomes active when the next rewrite starts. */
   private void prepare() throws IOException {
+    PlugInLogs.mark(disk, settings, backend);
     AppendLog next = new AppendLog(directory(), context.clock(), policy());
     next.prepare(endPosition);
     pending = next;
@@ -601,6 +619,7 @@ public final class AppendLogService implements AutoCloseable {
    * permit.
    */
   void purge() throws IOException {
+    PlugInLogs.requireKnown(disk, settings);
     if (hasOtherLog()) {
       throw new IOException("there is an append log in another format than log-format; remove it");
     }

@@ -8,6 +8,7 @@ import static io.hydrion.module.event.service.EventDirectives.EVENTS_SYNC_INTERV
 
 import io.hydrion.config.Settings;
 import io.hydrion.module.ModuleContext;
+import io.hydrion.module.event.AppendException;
 import io.hydrion.module.event.Event;
 import io.hydrion.module.event.SyncPolicy;
 import io.hydrion.module.event.segment.DiskHealth;
@@ -19,8 +20,6 @@ import io.hydrion.module.event.store.StorePeers;
 import io.hydrion.module.event.store.StoreReads;
 import io.hydrion.module.event.store.StoreReplication;
 import io.hydrion.util.io.Disk;
-import io.hydrion.util.io.EncryptedDisk;
-import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.time.Clock;
 import io.hydrion.util.time.LogThrottle;
@@ -81,12 +80,7 @@ public final class EventService implements AutoCloseable {
   private boolean isCopying;
 
   public EventService(ModuleContext context) {
-
-    // The store renames whole directories, so it needs the real file system.
-    disk =
-        context.environment().disk() instanceof EncryptedDisk encrypted
-            ? new EncryptedDisk(new FileDisk(), encrypted.keys())
-            : new FileDisk();
+    disk = context.environment().disk().onFileSystem(); // a full sync renames directories
     settings = context.environment().settings();
     clock = context.environment().clock();
     readMemory = new ReadMemory(context.data().budget().work());
@@ -327,15 +321,21 @@ public final class EventService implements AutoCloseable {
    * Removes deleted events from the disk, along with leftover store directories from a full sync.
    * Blocks.
    *
-   * @see EventStore#purge
+   * @param groups rewrites the consumer groups, and returns the event streams that they refer to
+   * @see StoreReplication#erase
    */
-  public void purge() throws IOException {
+  public void purge(Operation<Set<String>> groups) throws IOException {
     EventStore purged = exists() ? store() : null;
     try {
       if (purged != null) {
-        purged.purge().join();
+        // Another shard may keep an earlier copy of a stream, which only its deletion cancels.
+        long end = hasPositionsPerShard() ? 0 : purged.end();
+        Set<String> used = groups.run(purged);
+        new StoreReplication(purged)
+            .erase(deletion -> deletion.position() < end && !used.contains(deletion.streamName()))
+            .join();
       }
-    } catch (CompletionException | RejectedExecutionException e) {
+    } catch (CompletionException | RejectedExecutionException | AppendException e) {
       throw e.getCause() instanceof UncheckedIOException io ? io.getCause() : new IOException(e);
     }
     lock.lock();
@@ -387,6 +387,7 @@ public final class EventService implements AutoCloseable {
       if (disk.exists(directory(COPY))) {
         disk.rename(directory(COPY), directory(""));
       }
+      disk.syncDirectory(directory("").resolveSibling("."));
       delete(directory(OLD));
     } finally {
       lock.unlock();

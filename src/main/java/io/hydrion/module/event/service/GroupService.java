@@ -14,8 +14,10 @@ import io.hydrion.module.event.segment.DiskHealth;
 import io.hydrion.module.event.store.EventStore;
 import io.hydrion.module.event.store.GroupLog;
 import io.hydrion.util.Bytes;
+import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
@@ -102,6 +104,21 @@ public final class GroupService {
           .every(WAKE_MILLIS, () -> Objects.requireNonNull(opened).groups.wakeDue());
     }
     return groups;
+  }
+
+  /**
+   * Blocks until the keys that workers have written are durable. This precedes an acknowledgement,
+   * so that no crash leaves a group ahead of its workers' keys.
+   */
+  public void syncKeys() throws IOException {
+    context.automaticLog().sync();
+  }
+
+  /** See {@link EventGroups#compact}. A replica only reads its groups. */
+  public Set<String> compact(EventStore store) throws IOException {
+    return GroupLog.isUsed(store)
+        ? of(store).compact(context.replication().link() == null)
+        : Set.of();
   }
 
   /** The estimated memory of all groups, in bytes. */
