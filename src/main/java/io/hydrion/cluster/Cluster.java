@@ -34,6 +34,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -76,6 +77,7 @@ public final class Cluster implements AutoCloseable {
   private final SharedState shared;
   private final ClusterStores stores;
   private final ClusterCatalog catalog;
+  private final ClusterLibraries libraries;
   private final Scheduler timers;
 
   /**
@@ -108,7 +110,8 @@ public final class Cluster implements AutoCloseable {
       ServerContext context,
       CommandExecutor executor,
       Replication replication,
-      @Nullable ForwardingTransport transport) {
+      @Nullable ForwardingTransport transport,
+      Function<Cluster, ClusterLibraries> newLibraries) {
     pause = context.pause();
     timers = context.timers();
     this.id = id;
@@ -121,6 +124,7 @@ public final class Cluster implements AutoCloseable {
     proxy = new Proxy(this::view, this::hasLease, quorum, context, transport);
     stores = new ClusterStores(this, context, executor);
     catalog = new ClusterCatalog(this, context);
+    libraries = newLibraries.apply(this);
     group =
         settings.isReplicationGroup()
             ? new ReplicationGroup(this, context, executor.blocking(), proxy.failover())
@@ -169,6 +173,7 @@ public final class Cluster implements AutoCloseable {
         == null) {
       timers.every(ClusterStores.CHECK_MILLIS, stores::check);
       timers.every(ClusterStores.CHECK_MILLIS, catalog::offer);
+      timers.every(ClusterStores.CHECK_MILLIS, libraries::check);
       stores.check();
     }
   }
@@ -309,6 +314,11 @@ public final class Cluster implements AutoCloseable {
   /** Returns the cluster-wide catalog of definitions, such as search indexes. */
   public ClusterCatalog catalog() {
     return catalog;
+  }
+
+  /** Returns the cluster-wide function libraries. */
+  public ClusterLibraries libraries() {
+    return libraries;
   }
 
   /** Whether this node owns a slot, and may serve it just now. */
@@ -508,6 +518,7 @@ public final class Cluster implements AutoCloseable {
       role.prepare(next);
       if (group == null) {
         catalog.adopt(next);
+        libraries.adopt(next);
       } else {
         group.adopt(view, next);
       }
@@ -539,6 +550,7 @@ public final class Cluster implements AutoCloseable {
     }
     if (group == null) {
       stores.check();
+      libraries.check();
     } else {
       group.check();
     }

@@ -32,6 +32,7 @@ abstract sealed class ClusterInterceptor implements CommandInterceptor
   static final String OUT_OF_ORDER = "TRYAGAIN Earlier commands are still being forwarded";
   static final String OUTDATED = "TRYAGAIN This node lacks the newest slot map";
   static final String NO_LEASE = "TRYAGAIN This node is waiting for a new lease";
+  static final String OLD_LIBRARIES = "TRYAGAIN This node is loading function libraries";
   static final String NOT_LISTENING = "TRYAGAIN Other nodes do not send notifications yet";
 
   /**
@@ -100,7 +101,7 @@ abstract sealed class ClusterInterceptor implements CommandInterceptor
     switch (refusal) {
       case HELD -> cluster.postpone(request.session());
       case OUT_OF_ORDER -> proxy.forwarder(request.session()).postpone();
-      case OUTDATED, NOT_LISTENING -> proxy.postponeBy(1, request.session());
+      case OUTDATED, NOT_LISTENING, OLD_LIBRARIES -> proxy.postponeBy(1, request.session());
       case NO_LEASE -> proxy.postponeBy(FailoverWait.POLL_MILLIS, request.session());
       default -> {
         return proxy.forward(request, refusal);
@@ -112,7 +113,7 @@ abstract sealed class ClusterInterceptor implements CommandInterceptor
   @Override
   public boolean mayForward(Request request, String refusal) {
     return switch (refusal) {
-      case HELD -> true;
+      case HELD, OLD_LIBRARIES -> true;
       case OUT_OF_ORDER, NO_LEASE -> false;
       default -> proxy.mayQueue(request, refusal);
     };

@@ -182,7 +182,7 @@ public final class ClusterMembership {
   }
 
   /**
-   * Merges the cluster with that of another node.
+   * Lets the smaller of this and another node's cluster join the other, if it has no data.
    *
    * @return the error reply; null when the attempt has begun
    */

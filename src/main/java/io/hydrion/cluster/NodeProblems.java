@@ -56,6 +56,7 @@ public final class NodeProblems {
                 replication.quarantine().problem(),
                 brokenLink(),
                 importMode(),
+                cluster.libraries().problem(),
                 openSlot,
                 orphanKeys)
             .filter(Objects::nonNull);
@@ -92,7 +93,10 @@ public final class NodeProblems {
   private @Nullable String brokenLink() {
     PrimaryLink link = replication.link();
     PrimaryLink.Failure failure = link != null ? link.failure() : null;
-    return link != null && failure != null && hasLasted(failure.sinceMillis())
+    return link != null
+            && failure != null
+            && !cluster.view().hasLeft()
+            && hasLasted(failure.sinceMillis())
         ? "cannot follow its primary %s, and keeps trying. The last error is: %s"
             .formatted(Addresses.text(link.host(), link.port()), failure.reason())
         : null;

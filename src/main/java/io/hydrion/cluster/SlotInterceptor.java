@@ -159,6 +159,9 @@ final class SlotInterceptor extends ClusterInterceptor {
     if (cluster.isStarting() && !request.suspension().isRetry() && needsClusterState(request)) {
       return Errors.LOADING;
     }
+    if (cluster.libraries().isBehind() && usesLibraries(request)) {
+      return OLD_LIBRARIES;
+    }
     Transaction transaction = request.session().transaction();
     if (proxy.serves(request.session()) && !isCalledByScript && !request.suspension().isRetry()) {
       if (transaction != null && transaction.hasFailed()) {
@@ -198,7 +201,9 @@ final class SlotInterceptor extends ClusterInterceptor {
       boolean isProxied = proxy.serves(session) || session.peer() == Session.Peer.NODE;
       request.worker().admission = isUp ? new Admitted(view, isProxied) : null;
     }
-    if (isUp && routing.slot() < 0 && needsSlotOwner(request, view)) {
+    if (routing.slot() < 0 && cluster.isStarting() && usesLibraries(request)) {
+      return Errors.LOADING; // those from this node's files may have been deleted since
+    } else if (isUp && routing.slot() < 0 && needsSlotOwner(request, view)) {
       return "MOVED " + address(request.session(), 0, view.topology().owner(0));
     } else if (verdict == Routing.Verdict.RUN && view.isHeld(routing.slot())) {
       return HELD;
@@ -232,20 +237,26 @@ final class SlotInterceptor extends ClusterInterceptor {
     };
   }
 
+  private static boolean usesLibraries(Request request) {
+    boolean[] uses = {false};
+    request.forEachCommand(
+        each ->
+            uses[0] |=
+                each.command().has(CommandTrait.REPLACEABLE_CODE)
+                    || each.command().has(CommandTrait.READS_FUNCTIONS));
+    return uses[0];
+  }
+
   /**
-   * Whether the proxy must forward a script or function command that has no keys, because this node
-   * owns no slot. A new primary gets the function libraries only with its first slot, and a replica
-   * refuses scripts that may write.
+   * Whether the proxy must forward a script or function that has no keys, because this node owns no
+   * slot. A replica refuses scripts that may write.
    */
   private boolean needsSlotOwner(Request request, TopologyView view) {
     if (!proxy.serves(request.session()) || request.session().watched().watchedKeys() > 0) {
       return false;
     }
     boolean[] usesCode = {false};
-    request.forEachCommand(
-        each ->
-            usesCode[0] |=
-                each.command().runsScript() || each.command().has(CommandTrait.READS_FUNCTIONS));
+    request.forEachCommand(each -> usesCode[0] |= each.command().runsScript());
     return usesCode[0]
         && view.topology().owner(0) != null
         && view.topology().slotOwners().stream().noneMatch(view::isSelf);

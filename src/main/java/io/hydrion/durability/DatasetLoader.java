@@ -310,7 +310,8 @@ public final class DatasetLoader {
     public boolean lacksFunctions() {
       Set<ByteBuffer> theirs =
           by.functions().stream().map(ByteBuffer::wrap).collect(Collectors.toSet());
-      return !functions.codes().stream().map(ByteBuffer::wrap).allMatch(theirs::contains);
+      return !functions.isShared()
+          && !functions.codes().stream().map(ByteBuffer::wrap).allMatch(theirs::contains);
     }
 
     /**

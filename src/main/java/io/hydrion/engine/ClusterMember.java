@@ -34,6 +34,7 @@ import io.hydrion.cluster.gossip.Seeds;
 import io.hydrion.cluster.topology.Announcement;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
+import io.hydrion.durability.LibraryFiles;
 import io.hydrion.execution.session.AdmissionControl;
 import io.hydrion.persistence.log.AppendLog;
 import io.hydrion.persistence.log.Journal;
@@ -44,18 +45,14 @@ import io.hydrion.security.acl.Users;
 import io.hydrion.security.audit.Actor;
 import io.hydrion.security.limits.Logins;
 import io.hydrion.server.resp.RespServer;
-import io.hydrion.store.Keyspace;
 import io.hydrion.util.OptionalDependency;
-import io.hydrion.util.Slots;
 import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
-import java.util.IntSummaryStatistics;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -130,7 +127,12 @@ final class ClusterMember implements AutoCloseable {
           };
       RaftQuorum quorum = new RaftQuorum(isAnywhere ? 0 : Announcement.busPort(settings), starter);
       engine.joinCluster(
-          quorum.id(), quorum, announcement, server.nodeLinks(), new PasswordFile(disk, directory));
+          quorum.id(),
+          quorum,
+          announcement,
+          server.nodeLinks(),
+          new PasswordFile(disk, directory),
+          new LibraryFiles(disk, directory));
       requireNonNull(engine.cluster()).setLossAcceptor(marker::dismiss);
       return new ClusterMember(engine, quorum, marker);
     } catch (NoClassDefFoundError e) {
@@ -303,25 +305,22 @@ final class ClusterMember implements AutoCloseable {
   }
 
   /**
-   * Refuses to start a new node that has cluster-seeds and already holds keys, e.g. from a backup.
+   * Refuses to start a new node that has cluster-seeds and already holds keys or events.
    *
    * @throws ConfigException with instructions
    */
-  void refuseStrayKeys(Keyspace keyspace) {
-    if (!quorum.hasStrayKeys()) {
-      return;
+  void refuseStrayData() {
+    try {
+      engine.replication.replicatedState().end(); // opens the event store, which may be empty
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
-    IntSummaryStatistics slots =
-        IntStream.range(0, Slots.COUNT)
-            .filter(slot -> keyspace.slotSize(slot) > 0)
-            .summaryStatistics();
-    throw CLUSTER_SEEDS.error(
-        ("This new node has keys in slots %s to %s, which cluster-seeds might give to other nodes."
-                + " Start each such node without seeds, give it its slots with CLUSTER"
-                + " ADDSLOTSRANGE, and unite the nodes with CLUSTER MEET; seeds may be set after"
-                + " that. Or start with an empty directory, and use hydrion restore or"
-                + " hydrion import.")
-            .formatted(slots.getMin(), slots.getMax()));
+    if (quorum.hasStrayData()) {
+      throw CLUSTER_SEEDS.error(
+          "This new node has keys or events, and only an empty node can join a cluster. Start it"
+              + " with an empty directory. To bring the data in, start a standalone server on this"
+              + " directory, and use hydrion import, or hydrion backup and hydrion restore.");
+    }
   }
 
   /** The port for other nodes. */

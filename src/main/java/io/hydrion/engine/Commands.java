@@ -155,7 +155,8 @@ public final class Commands {
             new StoreCommands(engine.catalogChanges()).table(),
             new ShutdownCommands(engine.shutdown, engine.scripts).table(),
             new ScriptCommands(engine.scripts).table(),
-            new FunctionCommands(engine.scripts).table(),
+            new FunctionCommands(engine.scripts, engine.catalogChanges(), engine::shardedCluster)
+                .table(),
             CommandCommands.TABLE,
             new ConfigCommands(
                     engine.sources::reset,

@@ -19,6 +19,8 @@ import static java.util.Objects.requireNonNull;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.ClusterLibraries;
+import io.hydrion.cluster.LibraryCopies;
 import io.hydrion.cluster.PasswordRecord;
 import io.hydrion.cluster.ReplicationGroup;
 import io.hydrion.cluster.ReportedRole;
@@ -41,6 +43,7 @@ import io.hydrion.config.value.MaxmemoryPolicy;
 import io.hydrion.durability.AppendLogService;
 import io.hydrion.durability.DatasetLoader;
 import io.hydrion.durability.DatasetPurge;
+import io.hydrion.durability.LibraryFiles;
 import io.hydrion.durability.Persistence;
 import io.hydrion.durability.Quarantine;
 import io.hydrion.durability.RdbSaver;
@@ -539,15 +542,34 @@ public final class Engine implements AutoCloseable {
    *
    * @param id 40 hexadecimal digits, the same at each start
    * @param password null if the node keeps nothing of its cluster across restarts
+   * @param libraryFiles null in the same case
    */
   void joinCluster(
       String id,
       MetadataQuorum quorum,
       Announcement announcement,
       ForwardingTransport transport,
-      @Nullable PasswordRecord password) {
+      @Nullable PasswordRecord password,
+      @Nullable LibraryFiles libraryFiles) {
+    LibraryCopies.Peers peers =
+        (node, question, millis) -> requireNonNull(migrations).askLibraries(node, question, millis);
     Cluster joined =
-        new Cluster(id, quorum, announcement, context, executor, replication, transport);
+        new Cluster(
+            id,
+            quorum,
+            announcement,
+            context,
+            executor,
+            replication,
+            transport,
+            node ->
+                new ClusterLibraries(
+                    node,
+                    context,
+                    scripts.functions(),
+                    persistence.quarantine(),
+                    libraryFiles,
+                    peers));
     cluster = joined;
     Settings settings = context.settings();
     replication.setServesAsPrimary(() -> ReportedRole.servesAsPrimary(joined, settings));

@@ -307,6 +307,7 @@ public final class Server implements AutoCloseable {
             quorum,
             new Announcement(settings, List::of),
             server.nodeLinks(),
+            null,
             null);
       } else if (settings.get(CLUSTER_ENABLED)) {
         hydrion.member = ClusterMember.join(engine, server, disk);
@@ -358,7 +359,7 @@ public final class Server implements AutoCloseable {
     }
     engine.beginService();
     if (member != null) {
-      member.refuseStrayKeys(engine.context.keyspace());
+      member.refuseStrayData();
     }
     announcement.run();
     boolean isDev = Boolean.getBoolean("hydrion.dev"); // the launcher script sets this property

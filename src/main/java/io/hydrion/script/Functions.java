@@ -8,6 +8,7 @@ import io.hydrion.protocol.spec.CommandTable;
 import io.hydrion.script.FunctionLibrary.Function;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
+import io.hydrion.util.text.UserData;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
@@ -15,13 +16,20 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The function libraries that FCALL runs. A thread that changes or lists them, or runs a function,
  * holds the locks of all shards; other threads only read. Thread-safe.
+ *
+ * <p>In a sharded cluster they come from the cluster's list: once {@link #follow} has been called,
+ * files and the replication stream no longer change them.
  */
 public final class Functions {
   /*
@@ -29,6 +37,8 @@ public final class Functions {
    * from one call to the next. The state is created for the first library, and discarded with all
    * its contents when all libraries are replaced.
    */
+  private static final Logger LOG = LoggerFactory.getLogger(Functions.class);
+
   static final String BAD_NAME =
       "Library names can only contain letters, numbers, or underscores(_) and must be at least one"
           + " character long";
@@ -40,6 +50,12 @@ public final class Functions {
     REPLACE
   }
 
+  /** A command's change of the libraries, which has no other effect than its result. */
+  @FunctionalInterface
+  public interface Edit<T> {
+    T apply(Functions libraries) throws InvalidScriptException;
+  }
+
   /** The heap size of a function's name and metadata. */
   private static final int ENTRY_BYTES = 150;
 
@@ -47,6 +63,9 @@ public final class Functions {
   private final Scheduler timers;
   private final CommandTable commands;
   private volatile State state = new State();
+
+  /** Gets the code of restored libraries while these follow a cluster's list; otherwise null. */
+  private volatile @Nullable Consumer<byte[]> offers;
 
   /** The state that FUNCTION FLUSH discards. */
   private static final class State {
@@ -157,6 +176,62 @@ public final class Functions {
     return state.libraries.values().stream().map(FunctionLibrary::code).toList();
   }
 
+  /** The {@linkplain FunctionLibrary#digestOf digest} of each library, by name. */
+  public Map<String, String> digests() {
+    Map<String, String> digests = new TreeMap<>();
+    libraries().forEach(library -> digests.put(library.name(), library.digest()));
+    return digests;
+  }
+
+  /**
+   * Returns a copy with the listed libraries, on which an {@link Edit} can be tried without locks.
+   * A library that is not loaded here has neither code nor functions in it.
+   *
+   * @param listed digests by name
+   */
+  public Functions draft(Map<String, String> listed) {
+    Functions draft = new Functions(scripts, timers, commands);
+    listed.forEach(
+        (name, digest) -> {
+          FunctionLibrary own = state.libraries.get(name);
+          draft.state.put(
+              own != null && own.digest().equals(digest)
+                  ? own
+                  : new FunctionLibrary(name, Bytes.EMPTY, digest, Map.of(), 0));
+        });
+    return draft;
+  }
+
+  /**
+   * Drops the libraries that a cluster does not list, and adds others.
+   *
+   * @param listed digests by name
+   * @param offers gets the code of libraries that are {@linkplain #restore restored} from now on
+   */
+  public void follow(Map<String, String> listed, List<byte[]> added, Consumer<byte[]> offers) {
+    this.offers = offers;
+    State current = state;
+    current.libraries.values().stream()
+        .filter(library -> !library.digest().equals(listed.get(library.name())))
+        .forEach(library -> current.remove(library.name()));
+    current.forgetUnusedData();
+    if (current.libraries.isEmpty()) {
+      state = new State();
+    }
+    for (byte[] code : added) {
+      try {
+        load(code, true, false);
+      } catch (InvalidScriptException e) {
+        LOG.warn("Cannot load a library of the cluster: {}", new UserData(e.getMessage()));
+      }
+    }
+  }
+
+  /** Whether the libraries {@link #follow} a cluster's list. */
+  public boolean isShared() {
+    return offers != null;
+  }
+
   /**
    * Adds a library.
    *
@@ -202,24 +277,33 @@ public final class Functions {
       target.loader = loader;
       target.host = host;
     }
+    Map<String, Function> loaded = loader.load(shebang.rest(code), isLimited);
     return new FunctionLibrary(
-        name, code, loader.load(shebang.rest(code), isLimited), loader.loadedBytes());
+        name, code, FunctionLibrary.digestOf(code), loaded, loader.loadedBytes());
   }
 
-  /** Drops a library; false when there is none of that name. */
-  public boolean delete(String name) {
-    boolean existed = state.remove(name) != null;
+  /** Drops a library. */
+  public void delete(String name) throws InvalidScriptException {
+    if (state.remove(name) == null) {
+      throw new InvalidScriptException("Library not found");
+    }
     state.forgetUnusedData();
-    return existed;
   }
 
   /** Drops all libraries and their state. */
   public void flush() {
-    state = new State();
+    if (!isShared()) {
+      state = new State();
+    }
   }
 
   /** Adds all of the given libraries or none. */
   public void restore(List<byte[]> codes, Policy policy) throws InvalidScriptException {
+    Consumer<byte[]> cluster = offers;
+    if (cluster != null) {
+      codes.forEach(cluster);
+      return;
+    }
     State target = policy == Policy.FLUSH ? new State() : state;
     try {
       restore(target, codes, policy);
@@ -262,6 +346,11 @@ public final class Functions {
             && !request.session().isInTransaction();
     return Scripts.flags(
         isBounded ? base : base | CommandFlags.LONG, function == null ? null : function.flags());
+  }
+
+  /** Whether the function that a call of FCALL names exists. */
+  public boolean has(Arguments call) {
+    return find(call) != null;
   }
 
   private @Nullable Function find(Arguments arguments) {

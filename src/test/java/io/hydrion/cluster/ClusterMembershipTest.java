@@ -1,5 +1,7 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.cluster.ClusterLibrariesTest.library;
+import static io.hydrion.cluster.ClusterLibrariesTest.load;
 import static io.hydrion.cluster.TwoNodes.AWAIT_TIMEOUT;
 import static io.hydrion.cluster.TwoNodes.awaitReply;
 import static io.hydrion.cluster.TwoNodes.call;
@@ -10,7 +12,6 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
-import io.hydrion.cluster.gossip.ClusterMerger;
 import io.hydrion.cluster.gossip.Discovery;
 import io.hydrion.config.ClusterFile;
 import io.hydrion.config.Config;
@@ -19,12 +20,14 @@ import io.hydrion.testing.FullDisk;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.LogLines;
 import io.hydrion.testing.Nightly;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -146,7 +149,7 @@ class ClusterMembershipTest extends RealNodes {
     node = start("b", seed(seed));
     awaitCluster(node);
     awaitCluster(seed);
-    awaitReply(node, "CLUSTER PROBLEMS", "was removed from its cluster", "CLUSTER MEET");
+    awaitReply(node, "CLUSTER PROBLEMS", "was removed from it", "CLUSTER MEET");
     meet(node, seed);
   }
 
@@ -212,62 +215,153 @@ class ClusterMembershipTest extends RealNodes {
     return start(host, new FileDisk(), settings);
   }
 
-  @Test
-  void newNodeWithKeys_isRefusedWithSeeds_andServesThemAsItIsTold() throws IOException {
-    String home = Files.createDirectories(directory.resolve("restored")).toString();
-    try (Hydrion alone = Hydrion.start(Config.builder().port(0).set("dir", home).build())) {
-      ok(alone, "MSET a 1 b 2");
+  private void saveStandalone(String name, String... commands) throws IOException {
+    String home = Files.createDirectories(directory.resolve(name)).toString();
+    try (Hydrion alone = Hydrion.start(Config.builder().port(0).set("dir", home).build());
+        Jedis client = TwoNodes.direct(alone)) {
+      for (String command : commands) {
+        if (command.startsWith("#!")) {
+          client.functionLoad(command);
+        } else {
+          call(client, command);
+        }
+      }
       ok(alone, "SAVE");
     }
-    Hydrion other = start("other");
+  }
 
-    assertThatThrownBy(() -> start("restored", seed(other)))
-        .hasMessageContaining("keys in slots 3300 to 15495");
-
-    Hydrion restored = start("restored");
-    assertThat(Runbook.run(restored, "redis-cli cluster addslotsrange FIRST LAST", 0, 16383))
-        .isEqualTo("OK");
-    meet(restored, other);
-    awaitReply(restored, "CLUSTER INFO", "cluster_state:ok");
-    assertThat(call(restored, "GET b")).isEqualTo("2");
+  private static String meetOnce(Hydrion from, Hydrion to) {
+    return call(from, "CLUSTER MEET 127.0.0.1 " + to.port() + " " + to.clusterPort());
   }
 
   @ParameterizedTest
-  @CsvSource({
-    "0 8191, EVENT.APPEND b event, PING, serves the same slots",
-    "8192 16383, SET a 1; STORE.CREATE mine, STORE.CREATE theirs, has another store",
-    "8192 16383, SET a 1; FT.CREATE mine SCHEMA f TEXT, FT.CREATE theirs SCHEMA f TEXT, lacks"
-  })
-  @Nightly
-  void nodeWithData_staysOutOfAClusterThatWouldHideIt(
-      String slots, String own, String theirs, String reason) throws IOException {
-    String[] partial = {"cluster-require-full-coverage", "no", "cluster-rebalance", "no"};
-    Hydrion larger = start("a", new FileDisk(), partial);
-    Hydrion node = start("b", new FileDisk(), partial);
-    meet(larger, start("c", new FileDisk(), partial));
-    ok(larger, "CLUSTER ADDSLOTSRANGE 0 8191");
-    ok(node, "CLUSTER ADDSLOTSRANGE " + slots);
-    awaitReply(larger, "CLUSTER INFO", "cluster_state:ok");
-    awaitReply(node, "CLUSTER INFO", "cluster_state:ok");
-    call(larger, theirs);
-    List.of(own.split("; ")).forEach(command -> call(node, command));
+  @CsvSource({"SET b 1, GET b, 1", "EVENT.APPEND b paid, EVENT.READ b, paid"})
+  void newNodeWithData_joinsNoCluster_butEmptyNodesJoinIt(String write, String read, String value)
+      throws IOException {
+    saveStandalone("restored", write);
+    Hydrion other = start("other");
 
-    try (LogLines log = new LogLines(ClusterMerger.class.getName())) {
-      call(node, "CLUSTER MEET 127.0.0.1 1 " + larger.clusterPort());
-      await()
-          .atMost(AWAIT_TIMEOUT)
-          .until(
-              () ->
-                  log.lines().toString().contains(reason)
-                      || call(node, "CLUSTER NODES").lines().count() > 1);
+    assertThatThrownBy(() -> start("restored", seed(other)))
+        .hasMessageContainingAll("keys or events", "hydrion import");
+
+    Hydrion restored = start("restored");
+    assertThat(meetOnce(restored, other)).contains("This node has keys", "hydrion import");
+    assertThat(meetOnce(other, restored)).contains(restored.port() + " has keys");
+    assertAlone(other);
+
+    assertThat(Runbook.run(restored, "redis-cli cluster addslotsrange 0 16383")).isEqualTo("OK");
+    ok(other, "CLUSTER ADDSLOTS 1");
+    meet(restored, other);
+    awaitReply(restored, read, value);
+  }
+
+  @Test
+  void twoNodesWithData_stayApart_evenIfTheirSlotsDiffer() throws IOException {
+    String[] partial = {"cluster-require-full-coverage", "no", "cluster-rebalance", "no"};
+    Hydrion one = start("a", new FileDisk(), partial);
+    Hydrion two = start("b", new FileDisk(), partial);
+    ok(one, "CLUSTER ADDSLOTSRANGE 0 8191");
+    ok(two, "CLUSTER ADDSLOTSRANGE 8192 16383");
+    awaitReply(one, "SET b 1", "OK");
+    awaitReply(two, "SET a 1", "OK");
+
+    assertThat(meetOnce(one, two)).contains("only empty nodes", "hydrion import");
+    assertThat(meetOnce(two, one)).contains("only empty nodes", "hydrion import");
+    servers.forEach(node -> assertThat(call(node, "CLUSTER NODES")).hasLineCount(1));
+
+    ok(two, "SAVE");
+    ok(one, "CLUSTER ADDSLOTSRANGE 8192 16383");
+    assertThat(Runbook.run(one, "hydrion cluster reimport FILE", directory.resolve("b/dump.rdb")))
+        .endsWith("exit 0");
+    assertThat(call(one, "GET a")).isEqualTo("1");
+  }
+
+  @Test
+  void nodeThatHasLeft_saysSo_andBringsNeitherKeysNorFunctionsBack() throws IOException {
+    Hydrion primary = start("a");
+    ok(primary, "CLUSTER ADDSLOTSRANGE 0 16383");
+    ok(primary, "CONFIG SET cluster-rebalance no");
+    Hydrion node = start("b", new FileDisk(), "cluster-rebalance", "no");
+    meet(node, primary);
+    ok(node, "CLUSTER REPLICATE " + id(primary));
+    awaitReply(primary, "SET b old", "OK");
+    load(primary, library("old", "deleted", 1));
+    load(primary, library("other", "moved", 1));
+    awaitReply(node, "INFO keyspace", "keys=1");
+    ok(node, "SAVE");
+    ok(node, "CLUSTER LEAVE");
+    assertThat(call(node, "CLUSTER PROBLEMS")).contains("has left its cluster");
+    node.close();
+    ok(primary, "FUNCTION FLUSH");
+    load(primary, library("new", "moved", 2));
+    call(primary, "DEL b");
+
+    node = start("b", new FileDisk(), "cluster-rebalance", "no");
+    awaitReply(node, "CLUSTER PROBLEMS", "has left its cluster");
+    meet(node, primary);
+    TwoNodes.startMove("b", primary, node);
+    awaitReply(node, "CLUSTER NODES", "myself,master", " 3300\n");
+
+    awaitReply(node, "FCALL moved 1 b", "2");
+    assertThat(call(node, "FCALL deleted 1 b")).contains("not found");
+    assertThat(call(node, "EXISTS b")).isEqualTo("0");
+    assertThat(directory.resolve("b/quarantine")).isNotEmptyDirectory();
+  }
+
+  @Test
+  void libraries_surviveARestartWithoutSnapshots_andDeletedCodeLeavesTheDisk() throws IOException {
+    Hydrion node = start("a");
+    ok(node, "CLUSTER ADDSLOTSRANGE 0 16383");
+    load(node, library("lib", "f", 7));
+    node.close();
+
+    node = start("a");
+    awaitReply(node, "FCALL f 1 a", "7");
+
+    ok(node, "FUNCTION FLUSH");
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .untilAsserted(
+            () ->
+                assertThat(directory.resolve("a/cluster"))
+                    .isDirectoryNotContaining("glob:**/library-*"));
+  }
+
+  /** Before cluster version 2, each cluster shard kept its own libraries in its data files. */
+  @Test
+  void librariesInTheFilesOfAllShards_becomeTheFirstList() throws IOException {
+    List<String> names = List.of("a", "b");
+    String busPort = "" + TestPorts.free();
+    Hydrion one = start("a", new FileDisk(), "cluster-port", busPort);
+    Hydrion two = start("b");
+    meet(two, one);
+    ok(one, "CLUSTER ADDSLOTSRANGE 0 8191");
+    ok(two, "CLUSTER ADDSLOTSRANGE 8192 16383");
+    String seed = seed(one);
+    two.close();
+    one.close();
+    for (String name : names) {
+      saveStandalone(name + "0", library(name, name, 5), library("both", "f", name.charAt(0)));
+      Files.copy(
+          directory.resolve(name + "0/dump.rdb"),
+          directory.resolve(name + "/dump.rdb"),
+          StandardCopyOption.REPLACE_EXISTING);
     }
-    assertThat(call(node, "CLUSTER NODES")).hasLineCount(1);
+
+    one = start("a", new FileDisk(), "cluster-port", busPort);
+    two = start("b", seed);
+
+    awaitReply(one, "FCALL b 1 b", "5");
+    awaitReply(two, "FCALL a 1 a", "5");
+    assertThat(call(one, "FCALL f 1 b")).isEqualTo(call(two, "FCALL f 1 a"));
+    assertThat(names)
+        .filteredOn(name -> Files.exists(directory.resolve(name + "/quarantine")))
+        .hasSize(1);
   }
 
   @Test
   @Nightly
-  void emptyFounder_staysWithItsCluster_whileAnotherNodeHasDataInContestedSlots()
-      throws IOException {
+  void emptyFounder_staysWithItsCluster_whileAnotherNodeHasData() throws IOException {
     String[] manual = {"cluster-rebalance", "no"};
     Hydrion founder = start("a", new FileDisk(), manual);
     Hydrion full = start("b", new FileDisk(), manual);
@@ -281,15 +375,7 @@ class ClusterMembershipTest extends RealNodes {
     Runbook.meet(start("e", new FileDisk(), manual), larger);
     awaitReply(larger, "CLUSTER INFO", "cluster_known_nodes:3");
 
-    try (LogLines log = new LogLines(ClusterMerger.class.getName())) {
-      call(founder, "CLUSTER MEET 127.0.0.1 1 " + larger.clusterPort());
-      await()
-          .atMost(AWAIT_TIMEOUT)
-          .until(
-              () ->
-                  log.lines().toString().contains("serves the same slots")
-                      || call(larger, "CLUSTER NODES").contains(id(founder)));
-    }
+    assertThat(meetOnce(founder, larger)).contains(full.port() + " has keys or events");
     assertThat(call(larger, "CLUSTER NODES")).hasLineCount(3);
     awaitReply(founder, "GET a", "1");
   }

@@ -494,10 +494,10 @@ class ClusterProxyTest extends TwoNodes {
   @Test
   void transaction_cannotChangeTheFunctionsOfOneNode() {
     try (Jedis client = connect(first)) {
-      for (String command : List.of("LOAD x", "DELETE x", "FLUSH", "RESTORE x")) {
+      for (String command : List.of("LOAD x", "DELETE x", "FLUSH")) {
         call(client, "MULTI");
-        assertThat(call(client, "FUNCTION " + command)).startsWith("CROSSSLOT");
-        assertThat(call(client, "EXEC")).startsWith("EXECABORT");
+        call(client, "FUNCTION " + command);
+        assertThat(call(client, "EXEC")).contains("cannot be changed in a transaction");
       }
     }
   }

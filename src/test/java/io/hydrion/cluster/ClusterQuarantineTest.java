@@ -19,8 +19,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
 /**
@@ -178,14 +176,14 @@ class ClusterQuarantineTest extends TwoNodes {
   @Test
   void functions_areImportedLikeKeys() throws Exception {
     Hydrion replica = replicaOf(first, Map.of());
-    loadFunction(first, "shared", 1);
-    awaitReply(replica, "FUNCTION LIST", "shared");
-    assertThat(call(replica, "CLIENT PAUSE 1000000 WRITE")).isEqualTo("OK");
     loadFunction(first, "shared", 2);
     loadFunction(first, "lost", 3);
+    assertThat(call(replica, "CLIENT PAUSE 1000000 WRITE")).isEqualTo("OK");
     failOverWithout(first, replica, "SET b 1");
     awaitSync(first);
     Path file = files(first).getFirst();
+    assertThat(call(second, "FUNCTION FLUSH")).isEqualTo("OK");
+    loadFunction(second, "shared", 1);
 
     run(second, "hydrion cluster reimport FILE --replace --match PATTERN", file, "b");
     assertThat(call(replica, "FCALL lost 1 b")).contains("not found");
@@ -199,16 +197,13 @@ class ClusterQuarantineTest extends TwoNodes {
     assertThat(call(replica, "FCALL shared 1 b")).isEqualTo("2");
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {true, false})
-  void nodeWithoutKeys_quarantinesItsFunctions_ifItsPrimaryLacksThem(boolean lacks)
-      throws Exception {
+  @Test
+  void nodeWithOnlyTheClustersFunctions_quarantinesNothing() throws Exception {
     Hydrion node = join(Map.of());
-    loadFunction(first, "f", 1);
-    loadFunction(node, "f", lacks ? 2 : 1);
+    loadFunction(node, "f", 1);
     assertThat(call(node, "CLUSTER REPLICATE " + id(first))).isEqualTo("OK");
     awaitSync(node);
-    assertThat(files(node)).hasSize(lacks ? 1 : 0);
+    assertThat(files(node)).isEmpty();
   }
 
   private static void loadFunction(Hydrion node, String name, int result) {

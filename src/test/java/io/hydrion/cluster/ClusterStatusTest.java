@@ -82,27 +82,14 @@ class ClusterStatusTest extends TwoNodes {
 
   @Test
   void writesThatSpanNodes_changeNothing_whileAShardIsDown() {
-    String library = "#!lua name=l\nredis.register_function('f', function() return 1 end)";
     call(first, "SET b 1");
-    try (Jedis client = connect(first)) {
-      client.functionLoad(library);
-    }
     call(first, "CONFIG SET cluster-node-timeout 0"); // do not wait for a failover
     failSecondAndServeTheRest();
     second.close();
 
-    for (String write :
-        List.of(
-            "FLUSHALL",
-            "FLUSHDB",
-            "DEL a b",
-            "UNLINK b a",
-            "MSET a 2 b 2",
-            "FUNCTION DELETE l",
-            "FUNCTION FLUSH")) {
+    for (String write : List.of("FLUSHALL", "FLUSHDB", "DEL a b", "UNLINK b a", "MSET a 2 b 2")) {
       assertThat(call(first, write)).as(write).startsWith("CLUSTERDOWN");
       assertThat(call(first, "GET b")).as(write).isEqualTo("1");
-      assertThat(call(first, "FCALL f 1 b")).as(write).isEqualTo("1");
     }
     assertThat(call(first, "DEL b c")).as("both on the first node").isEqualTo("1");
   }

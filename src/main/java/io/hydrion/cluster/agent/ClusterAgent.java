@@ -7,7 +7,6 @@ import static io.hydrion.config.Directives.CLUSTER_FILE;
 import static io.hydrion.config.Directives.CLUSTER_NAME;
 import static io.hydrion.config.Directives.CLUSTER_REBALANCE;
 import static io.hydrion.config.Directives.CLUSTER_REPLICAS;
-import static io.hydrion.config.Directives.CLUSTER_SEEDS;
 
 import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
@@ -108,9 +107,13 @@ public final class ClusterAgent implements AutoCloseable {
           + " Stop all nodes, and then start them with the new build: see docs/operate/upgrade.md.";
 
   private static final String REMOVED =
-      "This node was removed from its cluster by CLUSTER FORGET or RESET, so it ignores its seeds."
-          + " To add it again, send it CLUSTER MEET with the address of a member, or start it with"
-          + " an empty directory.";
+      "This node has left its cluster, or was removed from it, and does not rejoin by itself. To"
+          + " add it again, send it CLUSTER MEET with the address of a member, or start it with an"
+          + " empty directory.";
+
+  private static final String LEFT =
+      "This node has left its cluster, or was removed from it, and only redirects clients. Stop it,"
+          + " or add it again with CLUSTER MEET.";
 
   /**
    * The state of a server's data, as reported in its heartbeats.
@@ -452,8 +455,8 @@ public final class ClusterAgent implements AutoCloseable {
     return state.hasLease();
   }
 
-  boolean mayLackSlotsForItsKeys() {
-    return local.mayLackSlotsForItsKeys();
+  boolean mayLackSlotsForItsData() {
+    return local.mayLackSlotsForItsData();
   }
 
   boolean isStarting() {
@@ -514,8 +517,9 @@ public final class ClusterAgent implements AutoCloseable {
     if (membership.cluster() == null && obstacle != null) {
       known = ClusterHealth.withoutLeader(obstacle);
     }
-    if (membership.isDetached()
-        && !settings.get(CLUSTER_SEEDS).isBlank()
+    if (state.topology().left().contains(local.id()) && !membership.isJoining()) {
+      known = isFresh ? known.with(LEFT) : ClusterHealth.withoutLeader(LEFT);
+    } else if (membership.isDetached()
         && state.topology().nodes().size() <= 1
         && state.topology().slots().isEmpty()) {
       known = isFresh ? known.with(REMOVED) : ClusterHealth.withoutLeader(REMOVED);
@@ -549,7 +553,7 @@ public final class ClusterAgent implements AutoCloseable {
       }
       String own = membership.cluster();
       if (own == null) {
-        if (!local.mayLackSlotsForItsKeys()) {
+        if (!local.mayLackSlotsForItsData()) {
           discovery.search(local.metadata(), now);
         }
       } else {

@@ -130,14 +130,15 @@ final class LocalNode {
   }
 
   /**
-   * Whether this node has never been in a cluster but has loaded keys. If it joined, it would be
-   * assigned unrelated slots, and most of those keys would become invisible to clients.
+   * Whether this node has never been in a cluster but has loaded keys or events. If it joined, it
+   * would be assigned unrelated slots, and most of them would become invisible to clients.
    */
-  boolean mayLackSlotsForItsKeys() {
+  boolean mayLackSlotsForItsData() {
     if (membership.cluster() != null || !membership.usesSeeds()) {
       return false;
     }
     Progress current = progress.get();
-    return current.offset() == Heartbeat.LOADING || (current.hasKeys() && info.group() == null);
+    return current.offset() == Heartbeat.LOADING
+        || (info.group() == null && current.hasKeysOrEvents());
   }
 }

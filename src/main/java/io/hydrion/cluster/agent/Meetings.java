@@ -31,7 +31,7 @@ record Meetings(
     String address = host + ':' + (busPort == 0 ? port + Seeds.BUS_PORT_DISTANCE : busPort);
     return bus.ask(address, Kind.MEET, ClusterJson.write(self.get()), TIMEOUT_MILLIS)
         .thenCompose(json -> loop.call(() -> acceptMeeting(json)))
-        .thenCompose(other -> merger.awaitMerge(other.id(), address));
+        .thenCompose(other -> merger.merge(other, address));
   }
 
   byte[] answer(byte[] question) throws IOException {

@@ -2,6 +2,7 @@ package io.hydrion.cluster.agent;
 
 import io.hydrion.cluster.agent.ClusterAgent.Progress;
 import io.hydrion.cluster.bus.SerialExecutor;
+import io.hydrion.cluster.controller.Heartbeat;
 import io.hydrion.cluster.gossip.ClusterIds;
 import io.hydrion.cluster.gossip.ClusterMerger.Home;
 import io.hydrion.cluster.gossip.Membership;
@@ -103,8 +104,7 @@ final class MembershipChanges {
   }
 
   /**
-   * Moves this node to another cluster, keeping those of its slots that are unassigned there. Does
-   * nothing if data would be lost.
+   * Moves this node to another cluster, keeping those of its slots that are unassigned there.
    *
    * @return whether the node has moved
    */
@@ -114,20 +114,17 @@ final class MembershipChanges {
     Topology theirs = home.topology();
     try {
       BitSet slots = broughtSlots != null ? broughtSlots : state.topology().slots(local.id());
-      boolean isContested =
-          (broughtSlots == null && state.topology().node(local.id()) == null)
-              || slots.stream().anyMatch(slot -> theirs.owner(slot) != null);
       Progress data = local.progress();
-      if (!theirs.hasModeOf(local.info())
-          || (local.info().group() == null
-              ? isContested && data.hasKeysOrEvents()
-              : data.hasKeysOrEvents() || data.hasLoadedData())) {
+      if (data.offset() == Heartbeat.LOADING) {
+        return false; // whether it has data is not known yet
+      } else if (!theirs.hasModeOf(local.info())
+          || (local.info().group() != null && (data.hasKeysOrEvents() || data.hasLoadedData()))) {
         if (!to.equals(refusedCluster)) {
           LOG.error(
               "This node does not join cluster {}, which {}",
               to,
               theirs.hasModeOf(local.info())
-                  ? "serves the same slots: it has data"
+                  ? "would replace its data"
                   : "has another value of cluster-shards");
         }
         refusedCluster = to;

@@ -95,11 +95,11 @@ public final class RaftQuorum implements MetadataQuorum {
   }
 
   /**
-   * Whether this new node has loaded existing keys, which prevents it from joining a cluster
+   * Whether this new node has loaded keys or events, which prevents it from joining a cluster
    * through its seeds.
    */
-  public boolean hasStrayKeys() {
-    return current.mayLackSlotsForItsKeys();
+  public boolean hasStrayData() {
+    return current.mayLackSlotsForItsData();
   }
 
   /** The port on which the cluster bus listens. */

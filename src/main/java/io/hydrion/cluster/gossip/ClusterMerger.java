@@ -5,8 +5,8 @@ import io.hydrion.cluster.bus.ClusterBus.Kind;
 import io.hydrion.cluster.bus.ClusterJson;
 import io.hydrion.cluster.bus.SerialExecutor;
 import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
+import io.hydrion.cluster.topology.ChangeRefusedException;
 import io.hydrion.cluster.topology.Node;
-import io.hydrion.cluster.topology.SharedCatalog;
 import io.hydrion.cluster.topology.Topology;
 import java.util.Iterator;
 import java.util.List;
@@ -22,7 +22,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Merges two clusters that discover each other: the nodes of the cluster at the earlier {@link
- * Stage}, or on a tie of the smaller cluster, join the other. Confined to the agent's thread.
+ * Stage}, or on a tie of the smaller cluster, join the other, unless they have data. Confined to
+ * the agent's thread.
  *
  * <p>The two founders compare the clusters, and the other nodes move after their founder. If each
  * node decided from its own topology, which may be stale, two clusters could take each other's
@@ -38,6 +39,11 @@ public final class ClusterMerger {
   private static final long ANSWER_MILLIS = 5000;
   private static final long POLL_MILLIS = 100;
 
+  private static final String NOT_EMPTY =
+      "%s has keys or events, or does not answer, and only empty nodes can join a cluster. Copy its"
+          + " data with hydrion import, or with hydrion cluster reimport if the cluster has data"
+          + " too";
+
   /** How far a cluster's formation has progressed. */
   public enum Stage {
     EMPTY,
@@ -50,14 +56,19 @@ public final class ClusterMerger {
    * The cluster that a node belongs to, and that cluster's state.
    *
    * @param cluster the cluster ID; null while the node is looking for a cluster or moving into one
-   * @param hasData whether the node has keys or events
+   * @param hasData whether the node has keys or events, or may have
    */
   public record Home(
       @Nullable String cluster,
       Topology topology,
       boolean isDetached,
       Stage stage,
-      boolean hasData) {}
+      boolean hasData) {
+    /** Whether the node was removed from another cluster, so that its data is only a stale copy. */
+    public boolean returnsTo(Home other, String node) {
+      return other.topology.left().contains(node) && topology.slots().isEmpty();
+    }
+  }
 
   private final String id;
   private final ClusterBus bus;
@@ -123,8 +134,8 @@ public final class ClusterMerger {
           if (!isOther(own, theirs.cluster) || theirs.topology.nodes().isEmpty()) {
             return;
           } else if ((isFormingFromSeeds() && founder(own, theirs.topology).isPresent())
-              || (isFree(own, theirs, isVoter, isStranded) && prevails(theirs, stranger, own))) {
-            moveUnlessDataIsLost(own, theirs);
+              || (isFree(own, isVoter, isStranded) && prevails(theirs, stranger, own))) {
+            moveIfEmpty(own, theirs);
           } else if (referred == null) {
             referral =
                 founder(theirs.cluster, theirs.topology)
@@ -134,70 +145,62 @@ public final class ClusterMerger {
         });
   }
 
-  /**
-   * Moves this node, unless the merge would hide data of its cluster. Even an empty node stays
-   * then, because the others need its slots and its vote.
-   */
-  private void moveUnlessDataIsLost(String own, Home theirs) {
-    Topology ours = home.get().topology;
-    String conflict = conflict(ours, theirs.topology);
-    if (conflict == null) {
-      mover.accept(theirs);
-    } else {
-      askOwners(own, ours.slotOwners().iterator(), theirs, conflict);
-    }
+  /** Even an empty node stays with a cluster that has data: the others need its slots and vote. */
+  private void moveIfEmpty(String own, Home theirs) {
+    isAsking = true;
+    findData(
+        home.get(),
+        id,
+        "This node",
+        theirs,
+        holder -> {
+          isAsking = false;
+          if (holder == null && own.equals(membership.cluster())) {
+            mover.accept(theirs);
+          } else if (holder != null && !holder.equals(refusal)) {
+            refusal = holder;
+            LOG.error("Cannot join cluster {}. {}.", theirs.cluster, NOT_EMPTY.formatted(holder));
+          }
+        });
   }
 
-  /** Asks one slot owner after the other, and moves this node if none of them has data. */
-  private void askOwners(String own, Iterator<Node> owners, Home theirs, String conflict) {
-    isAsking = owners.hasNext();
-    if (!isAsking) {
-      mover.accept(theirs);
+  /**
+   * Finds a node that keeps a cluster from joining another.
+   *
+   * @param node the ID of the node that {@code joining} describes
+   * @param name that node's name in messages
+   * @param then gets the name of a node that may have data, or null
+   */
+  private void findData(
+      Home joining, String node, String name, Home into, Consumer<@Nullable String> then) {
+    if (joining.hasData && !joining.returnsTo(into, node)) {
+      then.accept(name);
+      return;
+    }
+    Iterator<Node> owners =
+        joining.topology.slotOwners().stream()
+            .filter(owner -> !owner.id().equals(node) && into.topology.node(owner.id()) == null)
+            .iterator();
+    askOwners(joining.cluster, owners, then);
+  }
+
+  private void askOwners(
+      @Nullable String cluster, Iterator<Node> owners, Consumer<@Nullable String> then) {
+    if (!owners.hasNext()) {
+      then.accept(null);
       return;
     }
     Node owner = owners.next();
-    Consumer<Home> then =
+    MemberMetadata seen = gossip.find(owner.id());
+    ask(
+        seen == null ? owner.busAddress() : seen.address(),
         its -> {
-          isAsking = false;
-          if (!own.equals(membership.cluster()) || (its.cluster == null && !owner.hasFailed())) {
-            return; // the next comparison asks again
-          } else if (!own.equals(its.cluster) || !its.hasData) {
-            askOwners(own, owners, theirs, conflict);
-          } else if (!conflict.equals(refusal)) {
-            refusal = conflict;
-            LOG.error(
-                "This node's cluster has data, so it does not join cluster {}, which {}",
-                theirs.cluster,
-                conflict);
+          if (its.hasData && (its.cluster == null || its.cluster.equals(cluster))) {
+            then.accept("The node at " + owner.info().address());
+          } else {
+            askOwners(cluster, owners, then);
           }
-        };
-    if (owner.id().equals(id)) {
-      then.accept(home.get());
-    } else {
-      MemberMetadata seen = gossip.find(owner.id());
-      ask(seen == null ? owner.busAddress() : seen.address(), then);
-    }
-  }
-
-  /** Describes why the data of our cluster would be unusable in theirs; null if it would not be. */
-  private static @Nullable String conflict(Topology ours, Topology theirs) {
-    for (Node owner : ours.slotOwners()) {
-      for (Node rival : theirs.slotOwners()) {
-        if (ours.node(rival.id()) == null
-            && ours.slots(owner.id()).intersects(theirs.slots(rival.id()))) {
-          return "serves the same slots";
-        }
-      }
-    }
-    if (ours.stores().all().stream().anyMatch(theirs.stores()::conflictsWith)) {
-      return "has another store with the name or number of one of its own";
-    }
-    // A cluster that has never had a catalog adopts that of a node that joins it.
-    SharedCatalog catalog = SharedCatalog.of(theirs.shared());
-    return catalog.revision().isEmpty()
-            || catalog.entries().containsAll(SharedCatalog.of(ours.shared()).entries())
-        ? null
-        : "lacks one of its indexes or tables";
+        });
   }
 
   private static boolean isOther(String own, @Nullable String cluster) {
@@ -215,52 +218,33 @@ public final class ClusterMerger {
         .findAny();
   }
 
-  /**
-   * Whether this node may decide to move. A replica that may have data waits for its primary, and
-   * any node waits for its own cluster's topology while there is hope of getting it.
-   */
-  private boolean isFree(String own, Home theirs, boolean isVoter, boolean isStranded) {
-    Home ours = home.get();
-    Node self = ours.topology.node(id);
-    if (self == null) {
-      return isStranded || !(isVoter || isThere(own));
-    }
-    String primary = self.primary();
-    if (primary == null || ours.stage != Stage.HAS_SLOTS) {
-      return true;
-    }
-    // A node drops its copies when it joins, but only those of slots that have an owner by then.
-    return !stays(primary, own)
-        && ours.topology.slots(primary).stream()
-            .allMatch(slot -> theirs.topology.owner(slot) != null);
+  /** Whether this node may decide to move. It waits for its topology while there is hope of it. */
+  private boolean isFree(String own, boolean isVoter, boolean isStranded) {
+    return home.get().topology.node(id) != null || isStranded || !(isVoter || isThere(own));
   }
 
   private boolean isThere(String cluster) {
     return gossip.others().stream().anyMatch(metadata -> cluster.equals(metadata.cluster()));
   }
 
-  /** Whether, as far as gossip knows, the node is still in the given cluster. */
-  private boolean stays(String node, String cluster) {
-    MemberMetadata metadata = gossip.find(node);
-    return metadata == null || cluster.equals(metadata.cluster());
-  }
-
   private boolean prevails(Home theirs, String stranger, String own) {
     Home ours = home.get();
+    return (theirs.stage == Stage.HAS_SLOTS && ours.stage != Stage.HAS_SLOTS)
+        || (mayCompare(ours, own, theirs, stranger) && ranksAbove(theirs, ours, own));
+  }
+
+  private static boolean ranksAbove(Home theirs, Home ours, String own) {
     int size = theirs.topology.nodes().size();
     int ownSize = ours.topology.nodes().size();
-    if (theirs.stage == Stage.HAS_SLOTS && ours.stage != Stage.HAS_SLOTS) {
-      return true;
-    } else if (!mayCompare(ours, own, theirs, stranger)) {
-      return false;
-    } else if (ours.stage == Stage.FORMING || theirs.stage != ours.stage) {
+    if (ours.stage == Stage.FORMING || theirs.stage != ours.stage) {
       return theirs.stage.compareTo(ours.stage) > 0;
     } else if (size != ownSize) {
       return size > ownSize;
+    } else if (size == 1 && theirs.hasData != ours.hasData) {
+      // A node that serves data stays where it is. One that has data without slots cannot bring it.
+      return theirs.hasData == (ours.stage == Stage.HAS_SLOTS);
     } else if (size == 1 && theirs.isDetached != ours.isDetached) {
-      // When two single-node clusters meet, the node that was once removed from a cluster joins the
-      // other.
-      return !theirs.isDetached;
+      return !theirs.isDetached; // the node that was once removed from a cluster joins the other
     }
     return own.compareTo(theirs.cluster) > 0;
   }
@@ -278,20 +262,41 @@ public final class ClusterMerger {
         && speaksFor(stranger, theirs.cluster, theirs.topology);
   }
 
-  /** A founder that has failed does not count, nor does a replica, which waits for its primary. */
+  /** A founder that has failed does not count. */
   private static boolean speaksFor(String node, @Nullable String cluster, Topology topology) {
     return founder(cluster, topology)
-        .map(founder -> founder.id().equals(node) || founder.hasFailed() || !founder.isPrimary())
+        .map(founder -> founder.id().equals(node) || founder.hasFailed())
         .orElse(true);
   }
 
   /**
-   * Returns a future that completes when this node and the other are in the same cluster, or after
-   * a timeout of a few seconds.
+   * Lets this node and another one discover each other. The future completes when they are in the
+   * same cluster, or after a few seconds. It fails if the nodes that would have to move have data.
    */
-  public CompletableFuture<Void> awaitMerge(String other, String address) {
+  public CompletableFuture<Void> merge(MemberMetadata other, String address) {
     CompletableFuture<Boolean> united = new CompletableFuture<>();
-    poll(other, address, united);
+    Consumer<@Nullable String> begin =
+        holder -> {
+          if (holder == null) {
+            poll(other.id(), address, united);
+          } else {
+            united.completeExceptionally(
+                new ChangeRefusedException("ERR " + NOT_EMPTY.formatted(holder)));
+          }
+        };
+    ask(
+        address,
+        theirs -> {
+          Home ours = home.get();
+          String own = ours.cluster;
+          if (own == null || !isOther(own, theirs.cluster)) {
+            begin.accept(null);
+          } else if (ranksAbove(theirs, ours, own)) {
+            findData(ours, id, "This node", theirs, begin);
+          } else {
+            findData(theirs, other.id(), "The node at " + other.info().address(), ours, begin);
+          }
+        });
     return united.completeOnTimeout(false, ANSWER_MILLIS, TimeUnit.MILLISECONDS).thenRun(() -> {});
   }
 
@@ -313,12 +318,13 @@ public final class ClusterMerger {
   }
 
   /**
-   * Asks a node which cluster it belongs to. A node that does not answer is treated as having none.
+   * Asks a node which cluster it belongs to. A node that does not answer is treated as having none,
+   * and as having data.
    */
   private void ask(String address, Consumer<Home> then) {
     bus.ask(address, Kind.HOME, new byte[0], ANSWER_MILLIS)
         .thenApply(json -> ClusterJson.readUnchecked(json, Home.class))
-        .exceptionally(failure -> new Home(null, Topology.EMPTY, false, Stage.EMPTY, false))
+        .exceptionally(failure -> new Home(null, Topology.EMPTY, false, Stage.EMPTY, true))
         .thenAcceptAsync(then, loop);
   }
 }

@@ -48,6 +48,9 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
     /** A request to the receiving node's event store. */
     STREAM(9),
 
+    /** A question about the code of function libraries. */
+    LIBRARIES(32),
+
     /**
      * Asks a replica to take over from its primary. The response is empty on success, or the reason
      * for refusing.

@@ -158,6 +158,7 @@ final class SlotImport {
           SUCCEED,
           LEARN,
           STREAM,
+          LIBRARIES,
           STORES,
           KEYS_LEFT,
           PROBE,

@@ -367,6 +367,12 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     }
   }
 
+  /** Asks the given node about the code of function libraries. */
+  public CompletableFuture<byte[]> askLibraries(String node, byte[] question, long timeoutMillis) {
+    byte[] message = new MigrationMessage(Kind.LIBRARIES, 0, question).toBytes();
+    return server.quorum().ask(node, message, timeoutMillis);
+  }
+
   @Override
   public boolean refusesWrites() {
     return server.refusesWrites();
@@ -436,6 +442,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
 
       } else if (message.kind() == Kind.STREAM) {
         return server.streams().answer(message.body());
+      } else if (message.kind() == Kind.LIBRARIES) {
+        return cluster.libraries().copies().answer(message.body());
       } else if (message.kind() == Kind.LEARN) {
         return cluster.learn(message.from()).thenApply(done -> new byte[0]);
       } else if (message.kind() == Kind.STORES) {

@@ -8,7 +8,7 @@ public record ClusterVersions(int oldest, int newest) {
   /** The version of a cluster that has never been upgraded. */
   public static final int FIRST = 1;
 
-  public static final ClusterVersions OF_THIS_BUILD = new ClusterVersions(FIRST, FIRST);
+  public static final ClusterVersions OF_THIS_BUILD = new ClusterVersions(FIRST, 2);
 
   public ClusterVersions {
     if (oldest < FIRST || newest < oldest) {

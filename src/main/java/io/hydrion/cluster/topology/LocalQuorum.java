@@ -45,6 +45,10 @@ public final class LocalQuorum implements MetadataQuorum {
       // Nodes follow only a catalog that has a revision.
       values.putAll(SharedCatalog.of(earlier).change(List.of(), "empty").values());
     }
+    if (SharedLibraries.revision(earlier).isEmpty()
+        && !SharedLibraries.revision(topology.shared()).isEmpty()) {
+      values.putAll(SharedLibraries.of(earlier).change(Map.of(), "empty").values());
+    }
     if (!values.equals(topology.shared())) {
       apply(topology.withoutShared(), new TopologyChange.Share(values, Map.of())).join();
     }

@@ -38,10 +38,11 @@ public interface MetadataQuorum extends AutoCloseable {
   CompletableFuture<Topology> propose(TopologyChange change);
 
   /**
-   * Merges this node's cluster with that of the node at an address (CLUSTER MEET).
+   * Unites this node's cluster with that of the node at an address (CLUSTER MEET).
    *
    * @param busPort the port for other nodes
-   * @return completed when they are merged, or when that takes more than a few seconds
+   * @return completed when they are united, or when that takes more than a few seconds; fails with
+   *     {@link ChangeRefusedException} if the nodes that would join have data
    */
   CompletableFuture<Void> meet(String host, int port, int busPort);
 

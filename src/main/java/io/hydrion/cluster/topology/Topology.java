@@ -580,9 +580,13 @@ public final class Topology {
       shared
           .entrySet()
           .removeIf(
-              each -> each.getKey().startsWith(SharedCatalog.ENTRY) && each.getValue().isEmpty());
+              each ->
+                  each.getValue().isEmpty()
+                      && Stream.of(SharedCatalog.ENTRY, SharedLibraries.ENTRY)
+                          .anyMatch(each.getKey()::startsWith));
       if (sharedBytes(shared) > SHARED_MAX) {
-        throw new ChangeRefusedException("ERR The cluster has too many users and indexes");
+        throw new ChangeRefusedException(
+            "ERR The cluster has too many users, indexes and libraries");
       }
     }
 

@@ -393,7 +393,7 @@ public final class ClusterCommands {
         .syntax("ip port cluster-bus-port=[cluster-bus-port:integer]^4.0.0")
         .history("4.0.0", "the port for other nodes")
         .complexity("O(1)")
-        .summary("Merges the cluster with that of another node.")
+        .summary("Adds an empty node to a cluster.")
         .run(onNode(ClusterCommands::meet));
     container
         .sub("MIGRATESLOTS", -7, "9.0.0", CHANGES_CLUSTER)

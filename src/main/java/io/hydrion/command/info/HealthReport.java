@@ -57,8 +57,8 @@ final class HealthReport {
     this.sources = sources;
     context = sources.context();
     files();
-    replication();
     Cluster cluster = sources.cluster().get();
+    replication(cluster != null && cluster.view().hasLeft());
     if (cluster != null) {
       cluster(cluster);
     }
@@ -106,10 +106,10 @@ final class HealthReport {
     }
   }
 
-  private void replication() {
+  private void replication(boolean hasLeft) {
     Settings settings = context.settings();
     PrimaryLink link = sources.replication().link();
-    if (link != null && !link.isUp()) {
+    if (link != null && !link.isUp() && !hasLeft) {
       found.add(
           critical(
               "primary-down",

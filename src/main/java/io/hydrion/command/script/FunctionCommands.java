@@ -3,6 +3,8 @@ package io.hydrion.command.script;
 import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 
+import io.hydrion.cluster.Cluster;
+import io.hydrion.command.CatalogChanges;
 import io.hydrion.command.Help;
 import io.hydrion.command.key.DumpCommands;
 import io.hydrion.execution.CommandDefinition;
@@ -20,6 +22,7 @@ import io.hydrion.protocol.spec.ScatterPolicy.Target;
 import io.hydrion.script.FunctionLibrary;
 import io.hydrion.script.FunctionLibrary.Function;
 import io.hydrion.script.Functions;
+import io.hydrion.script.Functions.Edit;
 import io.hydrion.script.Functions.Policy;
 import io.hydrion.script.InvalidScriptException;
 import io.hydrion.script.ScriptFlag;
@@ -27,6 +30,9 @@ import io.hydrion.script.Scripts;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Glob;
 import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** FCALL, and FUNCTION, which manages function libraries. */
 public final class FunctionCommands {
@@ -34,15 +40,23 @@ public final class FunctionCommands {
    * The flags of commands that change function libraries. They lock all shards, so no function runs
    * and no snapshot starts between a change and its propagation.
    */
-  private static final int CHANGES_LIBRARIES = WRITE | NOSCRIPT | UNDECLARED_KEYS;
+  private static final int CHANGES_LIBRARIES = NOSCRIPT | UNDECLARED_KEYS;
 
   /** The flags of commands that read the libraries, and so wait until a change is complete. */
   private static final int READS_LIBRARIES = NOSCRIPT | UNDECLARED_KEYS;
 
   private final Scripts scripts;
+  private final CatalogChanges changes;
+  private final Supplier<@Nullable Cluster> cluster;
 
-  public FunctionCommands(Scripts scripts) {
+  /**
+   * @param cluster supplies null unless this server is a node of a sharded cluster
+   */
+  public FunctionCommands(
+      Scripts scripts, CatalogChanges changes, Supplier<@Nullable Cluster> cluster) {
     this.scripts = scripts;
+    this.changes = changes;
+    this.cluster = cluster;
   }
 
   private Functions functions() {
@@ -54,10 +68,10 @@ public final class FunctionCommands {
     return List.of(
         call("FCALL", MAY_REPLICATE, "RW ACCESS UPDATE", ScriptCommands.WRITTEN_KEYS)
             .summary("Calls a function.")
-            .run((request, out) -> functions().call(request, out, false)),
+            .run((request, out) -> call(request, out, false)),
         call("FCALL_RO", READONLY, "RO ACCESS", ScriptCommands.READ_KEYS)
             .summary("Calls a function that does not write.")
-            .run((request, out) -> functions().call(request, out, true)),
+            .run((request, out) -> call(request, out, true)),
         function());
   }
 
@@ -85,7 +99,7 @@ public final class FunctionCommands {
         .trait(CommandTrait.READS_FUNCTIONS)
         .complexity("O(N), N = libraries")
         .summary("Serializes all libraries in a form that FUNCTION RESTORE accepts.")
-        .run((request, out) -> out.bulk(FunctionDump.of(functions().codes())));
+        .run(this::dump);
     changes(command, "FLUSH", -2, 0, "[ASYNC | SYNC]")
         .summary("Deletes all libraries.")
         .run(this::flush);
@@ -119,28 +133,70 @@ public final class FunctionCommands {
     return command;
   }
 
-  private static CommandDefinition.Builder changes(
+  private CommandDefinition.Builder changes(
       CommandDefinition command, String name, int arity, int flags, String syntax) {
+    // A cluster changes its topology, and has its own limit on the memory of libraries.
+    int effect = (changes.flags() & WRITE) != 0 ? WRITE | flags : MAY_REPLICATE;
     return command
-        .sub(name, arity, "7.0.0", CHANGES_LIBRARIES | flags, syntax)
+        .sub(name, arity, "7.0.0", CHANGES_LIBRARIES | effect, syntax)
+        .acl("scripting", "write")
         // Changing a library requires access to all databases, because its functions can run in any
         // of them with their caller's permissions.
         .databases(new DatabaseSpec.All())
         .audit(AuditPolicy.COMMAND)
         .tips("request_policy:all_shards", "response_policy:all_succeeded")
-        .scatter(Target.SCRIPT_NODES, Merge.FIRST)
         .complexity("O(N), N = functions");
+  }
+
+  private void call(Request request, RespWriter out, boolean isReadOnly) {
+    if (!functions().has(request)) {
+      requireAllLibraries();
+    }
+    functions().call(request, out, isReadOnly);
+  }
+
+  private void dump(Request request, RespWriter out) {
+    requireAllLibraries();
+    out.bulk(FunctionDump.of(functions().codes()));
+  }
+
+  private void requireAllLibraries() {
+    Cluster nodes = cluster.get();
+    if (nodes != null && nodes.libraries().problem() != null) {
+      throw new CommandError("TRYAGAIN This node lacks a function library; see CLUSTER PROBLEMS");
+    }
   }
 
   // ---- changing function libraries
 
-  private void delete(Request request, RespWriter out) {
-    if (functions().delete(request.text(2))) {
-      request.propagation().countChanges(1);
-      out.ok();
+  /** Applies an edit, whose result is the reply, to this server's libraries or to its cluster's. */
+  private void change(Request request, RespWriter out, Edit<Consumer<RespWriter>> edit) {
+    if (changes.isForCluster(request)) {
+      // Cluster clients send the command to each primary.
+      boolean mayBeRepeat = request.session().cluster().isDirect();
+      changes.inCluster(
+          request, out, "functions", nodes -> nodes.libraries().change(edit, mayBeRepeat), null);
+    } else if (functions().isShared()) {
+      out.ok(); // a primary's log from before the cluster had a list
     } else {
-      out.error("ERR Library not found");
+      try {
+        edit.apply(functions()).accept(out);
+        request.propagation().countChanges(1);
+      } catch (InvalidScriptException e) {
+        out.error("ERR " + e.getMessage());
+      }
     }
+  }
+
+  private void delete(Request request, RespWriter out) {
+    String name = request.text(2);
+    change(
+        request,
+        out,
+        libraries -> {
+          libraries.delete(name);
+          return RespWriter::ok;
+        });
   }
 
   private void flush(Request request, RespWriter out) {
@@ -151,9 +207,13 @@ public final class FunctionCommands {
     } else {
       // Count one freed object per function, plus one for the Lua state.
       ScriptCommands.countFreed(request, functions().count() + 1);
-      functions().flush();
-      request.propagation().countChanges(1);
-      out.ok();
+      change(
+          request,
+          out,
+          libraries -> {
+            libraries.flush();
+            return RespWriter::ok;
+          });
     }
   }
 
@@ -166,48 +226,55 @@ public final class FunctionCommands {
 
   private void load(Request request, RespWriter out) {
     int last = request.argc() - 1;
-    boolean replaces = false;
     for (int i = 2; i < last; i++) {
       if (!request.is(i, "replace")) {
         throw new CommandError("ERR Unknown option given: " + request.textUpToNul(i));
       }
-      replaces = true;
     }
-    try {
-      byte[] code = request.copy(last);
-      String name = functions().load(code, replaces, !request.isReplaying());
-      request.propagation().countChanges(1);
-      out.bulk(name);
-    } catch (InvalidScriptException e) {
-      out.error("ERR " + e.getMessage());
-    }
+    byte[] code = request.copy(last);
+    boolean isLimited = !request.isReplaying();
+    change(
+        request,
+        out,
+        libraries -> {
+          String name = libraries.load(code, last > 2, isLimited);
+          return reply -> reply.bulk(name);
+        });
   }
 
   private void restore(Request request, RespWriter out) {
-    Policy policy = Policy.APPEND;
     if (request.argc() > 4) {
       misused(request, out);
       return;
-    } else if (request.argc() == 4) {
-      if (request.is(3, "flush")) {
-        policy = Policy.FLUSH;
-      } else if (request.is(3, "replace")) {
-        policy = Policy.REPLACE;
-      } else if (!request.is(3, "append")) {
-        throw new CommandError(
-            "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
-      }
     }
+    Policy policy = policy(request);
     if (!DumpCommands.isWhole(request.bytes(2), request.offset(2), request.length(2), false)) {
       throw new CommandError("ERR DUMP payload version or checksum are wrong");
     }
     try {
-      functions().restore(FunctionDump.codes(request.copy(2)), policy);
-      request.propagation().countChanges(1);
-      out.ok();
-    } catch (InvalidScriptException | RdbFormatException e) {
+      List<byte[]> codes = FunctionDump.codes(request.copy(2));
+      change(
+          request,
+          out,
+          libraries -> {
+            libraries.restore(codes, policy);
+            return RespWriter::ok;
+          });
+    } catch (RdbFormatException e) {
       out.error("ERR " + e.getMessage());
     }
+  }
+
+  private static Policy policy(Request request) {
+    if (request.argc() < 4 || request.is(3, "append")) {
+      return Policy.APPEND;
+    } else if (request.is(3, "flush")) {
+      return Policy.FLUSH;
+    } else if (request.is(3, "replace")) {
+      return Policy.REPLACE;
+    }
+    throw new CommandError(
+        "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
   }
 
   // ---- FUNCTION LIST

@@ -51,7 +51,6 @@ class ClusterAgentTest {
   private final AtomicLong ports = new AtomicLong(1);
   private Clock clock = Clock.system();
   private volatile long offset;
-  private volatile boolean hasKeys;
   private volatile Consumer<Path> afterSave = file -> {};
 
   @AfterEach
@@ -98,7 +97,7 @@ class ClusterAgentTest {
             () ->
                 new ClusterAgent.Progress(
                     offset,
-                    hasKeys && name.equals("full"),
+                    false,
                     allReplicas(self[0]),
                     Set.of(),
                     false,
@@ -206,8 +205,7 @@ class ClusterAgentTest {
 
   /** When several clusters meet at once, a node may move into one that is itself dissolving. */
   @Test
-  void nodeWithKeys_bringsItsSlots_ifTheFirstClusterThatItMovesToVanishes() throws IOException {
-    hasKeys = true;
+  void node_bringsItsSlots_ifTheFirstClusterThatItMovesToVanishes() throws IOException {
     ClusterAgent full = startWithSlot("full", 1);
     List<ClusterAgent> vanishing = startPair("x", 2);
     ClusterAgent lasting = startPair("y", 3).getFirst();
