@@ -50,7 +50,7 @@ public final class SimulatedSockets {
   static final int REPLICAS_LOOP = 0;
 
   private final SimulatedProcess process;
-  private final Map<Kind, ClusterBus.Service> services = new EnumMap<>(Kind.class);
+  private final Map<Kind, ClusterBus.PeerService> services = new EnumMap<>(Kind.class);
   private final Map<String, BusConnection> connections = new HashMap<>();
   private final Executor busLoop;
   private final List<Executor> ioLoops;
@@ -89,7 +89,7 @@ public final class SimulatedSockets {
   }
 
   @Replaces(ClusterBus.class)
-  public static void serve(ClusterBus bus, Kind kind, ClusterBus.Service service) {
+  public static void servePeers(ClusterBus bus, Kind kind, ClusterBus.PeerService service) {
     current().sockets.services.put(kind, service);
   }
 
@@ -161,7 +161,7 @@ public final class SimulatedSockets {
       if (server != null) {
         SimulatedSockets other = server.sockets;
         out.send(
-            () -> other.busLoop.execute(() -> reply(other.answer(recipient, kind, body), answer)));
+            () -> other.busLoop.execute(() -> reply(other.answer(id, recipient, kind, body), answer)));
       }
       return answer;
     }
@@ -183,11 +183,11 @@ public final class SimulatedSockets {
     }
   }
 
-  private CompletableFuture<byte[]> answer(String recipient, Kind kind, byte[] question) {
-    ClusterBus.Service service = id.startsWith(recipient) ? services.get(kind) : null;
+  private CompletableFuture<byte[]> answer(String sender, String recipient, Kind kind, byte[] question) {
+    ClusterBus.PeerService service = id.startsWith(recipient) ? services.get(kind) : null;
     return service == null
         ? CompletableFuture.failedFuture(new IOException("not served here: " + kind))
-        : service.answer(question);
+        : service.answer(sender, question);
   }
 
   // ---- the RESP port
@@ -210,6 +210,10 @@ public final class SimulatedSockets {
   /** The server of this process; null before it listens, and after it has closed its port. */
   @Nullable Backend backend() {
     return backend;
+  }
+
+  Executor loop(int index) {
+    return ioLoops.get(index);
   }
 
   /** Keeps an event loop busy, as a slow command does. */
