@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A simulated machine with its address, disk, clock rate and network links to other hosts. */
 public final class Host {
+  private static final long EPOCH_NANOS = 1_700_000_000_000L * MILLI;
   private static final long RETRANSMISSION_NANOS = 200 * MILLI;
 
   final String ip;
@@ -55,6 +56,15 @@ public final class Host {
     clockRate = 1 + (timeline.random.nextDouble() - 0.5) / 30;
     disk = new SimulatedDisk(timeline.random);
     network.put(ip, this);
+  }
+
+  /** The time of day on this host's clock. */
+  long micros() {
+    return (EPOCH_NANOS + (long) (timeline.nanos() * clockRate)) / 1000;
+  }
+
+  long millis() {
+    return micros() / 1000;
   }
 
   public boolean isDiskFrozen() {

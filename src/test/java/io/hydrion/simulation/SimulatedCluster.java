@@ -46,6 +46,9 @@ final class SimulatedCluster {
   /** The database number of the named store to which the clients write. */
   static final int STORE = 16;
 
+  /** How the names of the event stores' directories begin, which are on the real file system. */
+  static final String EVENTS = "simulated-events-";
+
   private static final long WRITE_PERIOD_MILLIS = 20;
   private static final long RECOVERY_MILLIS_MAX = 15_000;
 
@@ -131,6 +134,8 @@ final class SimulatedCluster {
     return config
         .port(SimulatedSockets.PORT)
         .set("dir", ".")
+        .set("events-dirname", EVENTS + host.ip)
+        .set("cluster-databases", "2")
         .set("transport", "nio")
         .set("io-threads", "1")
         .set("shards-max", "2")
@@ -158,6 +163,16 @@ final class SimulatedCluster {
     return operator.await(condition, 10 * MILLI, millisMax * MILLI);
   }
 
+  /** Like {@link #await}, for a condition that holds only briefly. */
+  boolean awaitClosely(BooleanSupplier condition, long millisMax) {
+    return operator.await(condition, MILLI / 10, millisMax * MILLI);
+  }
+
+  /** Like {@link #await}, for a condition that is expensive to check. */
+  boolean awaitSlowly(BooleanSupplier condition, long millisMax) {
+    return operator.await(condition, 500 * MILLI, millisMax * MILLI);
+  }
+
   static void require(boolean condition, Supplier<String> violation) {
     if (!condition) {
       throw new AssertionError(violation.get());
@@ -180,14 +195,27 @@ final class SimulatedCluster {
   }
 
   SimulatedNode nodeOf(Node listed) {
+    return nodeAt(listed.info().host());
+  }
+
+  SimulatedNode nodeAt(String ip) {
     return Stream.concat(nodes.stream(), retired.stream())
-        .filter(node -> node.host.ip.equals(listed.info().host()))
+        .filter(node -> node.host.ip.equals(ip))
         .findAny()
         .orElseThrow();
   }
 
   Node owner(int slot) {
     return requireNonNull(topology().owner(slot));
+  }
+
+  /** Waits until a slot has another primary, and notices the end of a move at once. */
+  void awaitNewOwner(int slot, long millisMax) {
+    Node old = owner(slot);
+    BooleanSupplier hasChanged = () -> !owner(slot).id().equals(old.id());
+    if (await(() -> hasChanged.getAsBoolean() || nodeOf(old).export() != null, millisMax)) {
+      awaitClosely(hasChanged, 200);
+    }
   }
 
   /** The primary of a slot, and then its replicas. */

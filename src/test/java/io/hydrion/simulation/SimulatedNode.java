@@ -4,16 +4,21 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.migration.SlotExport;
 import io.hydrion.config.Config;
 import io.hydrion.engine.EngineParts;
 import io.hydrion.engine.Server;
+import io.hydrion.execution.session.DatabaseKey;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
 import io.hydrion.store.Entry;
+import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
+import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.Slots;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -23,6 +28,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -153,12 +159,24 @@ final class SimulatedNode {
     return cluster != null && cluster.isUp();
   }
 
-  /** Sends a command as a client on the same host. The reply is RESP, and may never come. */
+  /**
+   * Sends a command as a client on the same host. The reply is RESP, and may never come. It is
+   * empty if the connection is refused or closed.
+   */
   CompletableFuture<String> call(String... command) {
     return call(0, command);
   }
 
   CompletableFuture<String> call(int database, String... command) {
+    return call(database, true, command);
+  }
+
+  /** Sends a command as a client of the proxy port. */
+  CompletableFuture<String> callProxy(int database, String... command) {
+    return call(database, false, command);
+  }
+
+  private CompletableFuture<String> call(int database, boolean isDirect, String[] command) {
     CompletableFuture<String> reply = new CompletableFuture<>();
     RespWriter request = new RespWriter();
     request.array(command.length);
@@ -169,16 +187,50 @@ final class SimulatedNode {
               LocalConnection client =
                   process().sockets.accept(timeline.random.nextInt(2), pushed -> {});
               if (client != null) {
-                client.session().cluster().setDirect(true);
+                client.session().cluster().setDirect(isDirect);
                 client.session().selectDatabase(database);
                 var _ =
                     client
                         .call(request.toBytes())
                         .thenAccept(bytes -> reply.complete(Bytes.string(bytes)))
-                        .whenComplete((done, failure) -> client.close());
+                        .whenComplete(
+                            (done, failure) -> {
+                              reply.complete("");
+                              client.close();
+                            });
+              } else {
+                reply.complete("");
               }
             });
     return reply;
+  }
+
+  /** Returns the move of slots away from this node, or null. */
+  @Nullable SlotExport export() {
+    return server == null ? null : EngineParts.migrations(server.engine()).export();
+  }
+
+  /** Whether a client is blocked on a key of database 0. */
+  boolean hasWaiter(String key) {
+    return server != null
+        && !server
+            .engine()
+            .context()
+            .waiters()
+            .of(new DatabaseKey(0, new ByteKey(Bytes.of(key))))
+            .isEmpty();
+  }
+
+  /** Returns the slots in which this node has keys or events. */
+  BitSet slotsWithData() {
+    BitSet slots = new BitSet();
+    if (server != null) {
+      Keyspace keyspace = server.engine().context().keyspace();
+      IntStream.range(0, Slots.COUNT)
+          .filter(slot -> keyspace.slotSize(slot) > 0)
+          .forEach(slots::set);
+    }
+    return slots;
   }
 
   /**

@@ -1,6 +1,5 @@
 package io.hydrion.simulation;
 
-import static io.hydrion.simulation.Timeline.MILLI;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.util.time.Clock;
@@ -21,8 +20,6 @@ import org.jspecify.annotations.Nullable;
  * runs one at a time until they block. A kill or a pause stops them wherever they are.
  */
 public final class SimulatedProcess implements Clock {
-  private static final long EPOCH_NANOS = 1_700_000_000_000L * MILLI;
-
   /**
    * The maximum random delay before a runnable thread is scheduled. It varies the order of the
    * threads.
@@ -156,7 +153,7 @@ public final class SimulatedProcess implements Clock {
 
   @Override
   public long micros() {
-    return (EPOCH_NANOS + nanos() - originNanos) / 1000;
+    return host.micros();
   }
 
   @Override

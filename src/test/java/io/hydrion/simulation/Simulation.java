@@ -2,8 +2,11 @@ package io.hydrion.simulation;
 
 import static io.hydrion.simulation.SimulatedCluster.require;
 import static io.hydrion.simulation.Timeline.MILLI;
+import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.raft.SimulatedRaft;
+import io.hydrion.util.io.FileDisk;
+import java.io.File;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -50,7 +53,9 @@ public final class Simulation extends AbstractAppender {
     /** Only forms it, by CLUSTER MEET. */
     MEET,
     /** Forms it, injects the faults of {@link Nemesis} amid writes, and replaces all hosts. */
-    LIFE_CYCLE
+    LIFE_CYCLE,
+    /** Forms it, and changes its shape amid real commands; see {@link Resharding}. */
+    RESHARDING
   }
 
   private final Scenario scenario;
@@ -104,6 +109,15 @@ public final class Simulation extends AbstractAppender {
       return timeline.run(RUN_NANOS_MAX);
     } finally {
       Thread.setDefaultUncaughtExceptionHandler(null);
+      deleteEventStores();
+    }
+  }
+
+  private static void deleteEventStores() {
+    for (File each : requireNonNull(new File(".").listFiles())) {
+      if (each.getName().startsWith(SimulatedCluster.EVENTS)) {
+        FileDisk.deleteTemporary(each.toPath());
+      }
     }
   }
 
@@ -115,8 +129,9 @@ public final class Simulation extends AbstractAppender {
   private void operate(SimulatedProcess operator) {
     boolean isGroup = seed < 0;
     int size = isGroup ? 3 : 4 + timeline.random.nextInt(3);
-    boolean hasLog = (seed & 1) == 0;
-    boolean waitsForReplicas = (seed & 2) == 0;
+    boolean losesNothing = scenario == Scenario.RESHARDING;
+    boolean hasLog = losesNothing || (seed & 1) == 0;
+    boolean waitsForReplicas = losesNothing || (seed & 2) == 0;
     summary =
         "%d nodes, %s, %s"
             .formatted(size, hasLog ? "log" : "snapshots", waitsForReplicas ? "in-sync" : "async");
@@ -128,6 +143,7 @@ public final class Simulation extends AbstractAppender {
           case SEEDS -> new Formation(cluster, operator).fromSeeds();
           case MEET -> new Formation(cluster, operator).byMeeting();
           case LIFE_CYCLE -> runLifeCycle(cluster, operator);
+          case RESHARDING -> new Resharding(cluster, operator).run();
         };
     cluster.nodes.forEach(SimulatedNode::kill);
     timeline.end(null);

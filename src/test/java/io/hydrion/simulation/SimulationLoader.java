@@ -48,6 +48,8 @@ public final class SimulationLoader extends ClassLoader {
           MONITORS,
           OWN + "SimulatedJdk",
           OWN + "SimulatedSockets",
+          OWN + "SimulatedLinks",
+          OWN + "SimulatedEventFiles",
           "io.hydrion.cluster.raft.SimulatedRaft");
   private static final List<String> LOADED = List.of("io.hydrion.", "io.scalecube.", "reactor.");
   private static final MethodTypeDesc ON_OBJECT = MethodTypeDesc.of(CD_void, CD_Object);

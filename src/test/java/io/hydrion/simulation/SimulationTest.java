@@ -51,6 +51,17 @@ class SimulationTest {
 
   @Test
   @NightlyRandom
+  void resharding_keepsAllRepliesRight() throws Exception {
+    List<String> lines = simulate(Scenario.RESHARDING, TestSeed.get(), runCount);
+
+    lines.forEach(System.out::println);
+    assertThat(lines)
+        .as("the last run, repeated alone")
+        .contains(simulate(Scenario.RESHARDING, TestSeed.get() + runCount - 1, 1).getFirst());
+  }
+
+  @Test
+  @NightlyRandom
   void replicationGroups_breakNoInvariant() throws Exception {
     int runs = runCount / 2;
     assertThat(simulate(Scenario.LIFE_CYCLE, -TestSeed.get() - runs, runs).getLast())
