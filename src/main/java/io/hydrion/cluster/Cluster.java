@@ -131,7 +131,7 @@ public final class Cluster implements AutoCloseable {
             : new GroupInterceptor(this, group, proxy, context);
     membership = new ClusterMembership(this, quorum, announcement, context, replication);
     handover = new SlotHandover(this, context);
-    role = new NodeRole(this, context, replication);
+    role = new NodeRole(this, replication);
     clients = new AffectedClients(this, context, executor, interceptor, proxy);
     shared = new SharedState(this, context.users(), settings, context.audit());
     view = new TopologyView(quorum.topology(), id, settings, held);
@@ -425,17 +425,6 @@ public final class Cluster implements AutoCloseable {
     return tooManyConflicts;
   }
 
-  /**
-   * Blocks until this node has the latest topology, then checks that the given node owns the slot.
-   * Returns null if so, otherwise an error reply.
-   */
-  public @Nullable String confirmOwner(int slot, String node) {
-    String error = catchUp();
-    return error != null || view.topology().slots(node).get(slot)
-        ? error
-        : "ERR Send SETSLOT to the old or the new owner of hash slot " + slot + " first";
-  }
-
   static <T> @Nullable String await(CompletableFuture<T> future, Consumer<T> then) {
     try {
       then.accept(future.get(CHANGE_SECONDS_MAX, TimeUnit.SECONDS));
@@ -516,10 +505,9 @@ public final class Cluster implements AutoCloseable {
         BitSet gained = next.slots(id);
         gained.andNot(before.topology().slots(id));
         replication.setCopied(gained, false);
-        // Make the keys of newly owned slots visible to scans and key counts now, without waiting
-        // for the slot import to notice the handover.
-        context.keyspace().hide(gained, false);
-        view = new TopologyView(next, id, settings, held);
+        TopologyView adopted = new TopologyView(next, id, settings, held);
+        context.keyspace().setHidden(adopted.hiddenSlots());
+        view = adopted;
         inSync.adopt(view);
       }
     }
@@ -542,7 +530,7 @@ public final class Cluster implements AutoCloseable {
     } else {
       group.check();
     }
-    role.followLastSlot(old, next);
+
     clients.redirectWaiting();
     clients.endSubscriptions();
   }

@@ -42,9 +42,6 @@ public final class FanOut {
    * it has exactly that topology, holds a lease and is not handing over slots, both before and
    * after reading its keys. Otherwise the two nodes exchange the newer topology, and the whole
    * fan-out is retried.
-   *
-   * A slot that migrates key by key is on two nodes. The target is queried after the owner has
-   * answered, so a key that moves in between is found twice rather than missed.
    */
   private static final String MARK = "_part";
   private static final int MARK_ARGUMENTS = 4;
@@ -93,8 +90,7 @@ public final class FanOut {
    *
    * @param command the command's arguments, to which the fan-out marker is appended
    * @param budget counts the replies, and may end the wait
-   * @return their replies, in the client's protocol version. A key of a slot that {@linkplain
-   *     Part#isMoving moves} may appear in two replies; the later is newer.
+   * @return their replies, in the client's protocol version
    * @throws CommandError with CLUSTERDOWN, TRYAGAIN, or the error of a node
    * @throws NoMemoryException when the budget lacks the memory
    */
@@ -125,7 +121,7 @@ public final class FanOut {
     while (true) {
       Topology topology = cluster.view().topology();
       Round round = new Round(topology, command, budget);
-      if (round.ask(owners(topology), false) && round.ask(topology.importers(), true)) {
+      if (round.ask(owners(topology))) {
         return round.replies;
       } else if (clock.monotonicMillis() > until) {
         throw new CommandError(ScatterGather.SLOTS_MOVING);
@@ -212,12 +208,12 @@ public final class FanOut {
      * Sends the command to the given nodes and collects their replies. Returns false if a node has
      * a different topology.
      */
-    boolean ask(List<Node> nodes, boolean isForImports) {
+    boolean ask(List<Node> nodes) {
       RespWriter out = new RespWriter();
       out.array(command.size() + MARK_ARGUMENTS);
       command.forEach(out::bulk);
-      List.of(MARK, Long.toString(topology.epoch()), isForImports ? "1" : "0", cluster.id())
-          .forEach(out::bulk);
+      // The third argument is unused, and keeps the message in its format.
+      List.of(MARK, Long.toString(topology.epoch()), "0", cluster.id()).forEach(out::bulk);
       byte[] bytes = out.toBytes();
       List<CompletableFuture<byte[]>> pending =
           nodes.stream().map(node -> sender.apply(node, bytes)).toList();
@@ -267,16 +263,10 @@ public final class FanOut {
     if (epoch > topology.epoch()) {
       cluster.learn(request.text(mark + 3));
     }
-    BitSet slots = new BitSet();
-    if (request.integer(mark + 2) == 0) {
-      slots.or(topology.slots(cluster.id()));
-    } else {
-      topology.moves().forEach((slot, target) -> slots.set(slot, target.equals(cluster.id())));
-    }
     if (epoch != topology.epoch()) {
       throw new CommandError(ScatterGather.SLOTS_MOVING);
     }
-    Part part = new Part(cluster, topology, slots, mark);
+    Part part = new Part(cluster, topology, mark);
     part.confirm();
     return part;
   }
@@ -289,14 +279,12 @@ public final class FanOut {
     private final Cluster cluster;
     private final long epoch;
     private final BitSet slots;
-    private final BitSet moving = new BitSet();
     private final int argc;
 
-    private Part(Cluster cluster, Topology topology, BitSet slots, int argc) {
+    private Part(Cluster cluster, Topology topology, int argc) {
       this.cluster = cluster;
       epoch = topology.epoch();
-      topology.moves().keySet().forEach(moving::set);
-      this.slots = slots;
+      slots = topology.slots(cluster.id());
       this.argc = argc;
     }
 
@@ -309,15 +297,6 @@ public final class FanOut {
       return slots.get(slot);
     }
 
-    /** Whether a slot is moving key by key, so that two nodes answer for it. */
-    public boolean isMoving(int slot) {
-      return moving.get(slot);
-    }
-
-    public boolean hasMovingSlots() {
-      return moving.intersects(slots);
-    }
-
     /**
      * Checks that this node has owned the slots for the whole read. Call it after the last key has
      * been read, and before the reply is written.
@@ -328,7 +307,7 @@ public final class FanOut {
       TopologyView view = cluster.view();
       if (!cluster.hasLease() && !cluster.quorum().isInGracePeriod()) {
         throw new CommandError(Errors.CLUSTER_DOWN);
-      } else if (view.topology().epoch() != epoch || view.isHolding() || !cluster.hasLease()) {
+      } else if (view.topology().epoch() != epoch || view.mayMissKeys() || !cluster.hasLease()) {
         throw new CommandError(ScatterGather.SLOTS_MOVING);
       }
     }

@@ -1,31 +1,22 @@
 package io.hydrion.cluster;
 
-import static io.hydrion.config.Directives.CLUSTER_ALLOW_REPLICA_MIGRATION;
-
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
-import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.cluster.topology.TopologyView;
-import io.hydrion.execution.ServerContext;
 import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.Slots;
 import java.util.BitSet;
 import java.util.Objects;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Makes this node's replication follow the role that the topology assigns to it. */
 final class NodeRole {
-  private static final Logger LOG = LoggerFactory.getLogger(NodeRole.class);
 
   private final Cluster cluster;
-  private final ServerContext context;
   private final Replication replication;
 
-  NodeRole(Cluster cluster, ServerContext context, Replication replication) {
+  NodeRole(Cluster cluster, Replication replication) {
     this.cluster = cluster;
-    this.context = context;
     this.replication = replication;
   }
 
@@ -91,34 +82,6 @@ final class NodeRole {
           leader.info().port());
     } else if (self != null) {
       replication.lead();
-    }
-  }
-
-  /**
-   * As in Redis, a primary whose last slot was migrated key by key becomes a replica of that slot's
-   * new owner.
-   */
-  void followLastSlot(Topology old, Topology next) {
-    String id = cluster.id();
-    if (!old.hasSlots(id)
-        || next.hasSlots(id)
-        || context.keyspace().size() > 0
-        || !context.settings().get(CLUSTER_ALLOW_REPLICA_MIGRATION)) {
-      return;
-    }
-    int slot = old.slots(id).nextSetBit(0);
-    Node owner = next.owner(slot);
-    if (owner != null && owner.id().equals(old.moves().get(slot))) {
-      Thread.startVirtualThread(
-          () -> {
-            next.replicas(id)
-                .forEach(
-                    node -> cluster.change(new TopologyChange.Replicate(node.id(), owner.id())));
-            String error = cluster.change(new TopologyChange.Replicate(id, owner.id()));
-            if (error != null) {
-              LOG.warn("This node stays a primary without slots: {}", error);
-            }
-          });
     }
   }
 }

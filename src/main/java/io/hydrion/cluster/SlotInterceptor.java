@@ -47,7 +47,7 @@ final class SlotInterceptor extends ClusterInterceptor {
     ClusterState.Epoch known = request.session().cluster().peerEpoch();
     return known != null
         && ScatterGather.needsAllShards(request)
-        && (known.number() != view.topology().epoch() || view.isHolding());
+        && (known.number() != view.topology().epoch() || view.mayMissKeys());
   }
 
   @Override
@@ -220,10 +220,7 @@ final class SlotInterceptor extends ClusterInterceptor {
       case MOVED ->
           "MOVED "
               + address(request.session(), routing.slot(), view.topology().owner(routing.slot()));
-      case ASK ->
-          "ASK "
-              + address(request.session(), routing.slot(), view.topology().target(routing.slot()));
-      case TRY_AGAIN -> "TRYAGAIN Multiple keys request during rehashing of slot";
+      case SPLIT -> ScatterGather.SLOTS_MOVING;
       case NOT_SYNCED -> Cluster.NOT_SYNCED;
       case CROSS_SLOT -> Errors.CROSS_SLOT;
       case NOT_SERVED -> Errors.SLOT_NOT_SERVED;
@@ -319,8 +316,7 @@ final class SlotInterceptor extends ClusterInterceptor {
   private static @Nullable String scriptError(Request request, Routing.Verdict verdict, int slot) {
     return switch (verdict) {
       case RUN -> otherSlotError(request.session(), slot);
-      case MOVED, ASK, TRY_AGAIN ->
-          "ERR Script attempted to access a non local key in a cluster node";
+      case MOVED, SPLIT -> "ERR Script attempted to access a non local key in a cluster node";
       case CROSS_SLOT ->
           "ERR Command '"
               + Bytes.lower(request.text(0))
@@ -362,8 +358,6 @@ final class SlotInterceptor extends ClusterInterceptor {
     Node self = view.self();
     boolean isReplica =
         self != null && session.cluster().readsFromReplicas() && owner.id().equals(self.primary());
-    return view.isSelf(owner) || view.isSelf(view.topology().target(slot)) || isReplica
-        ? null
-        : "MOVED " + address(session, slot, owner);
+    return view.isSelf(owner) || isReplica ? null : "MOVED " + address(session, slot, owner);
   }
 }

@@ -439,14 +439,19 @@ public final class SnapshotService {
     }
   }
 
+  /** Reads an RDB file. */
+  public interface Reader {
+    void read(RdbToCommands.Source rdb) throws IOException;
+  }
+
   /**
-   * Writes commands that recreate the current keys of the given slots. The snapshot is spooled to a
-   * file, so that a slow receiver does not block clients.
+   * Passes a snapshot of the keys of the given slots to a reader. The snapshot is spooled to a
+   * file, so that a slow reader does not block clients.
    *
    * @param atMoment runs at the instant of the snapshot, while all writes are blocked
    * @param isAborted polled repeatedly; true makes this method fail
    */
-  public void writeSlots(BitSet slots, Runnable atMoment, Disk.Output to, BooleanSupplier isAborted)
+  public void readSlots(BitSet slots, Runnable atMoment, Reader reader, BooleanSupplier isAborted)
       throws IOException {
     acquireCopy(isAborted);
     Path file = settings.resolve("temp-slots-" + runId + "-" + slots.nextSetBit(0) + ".rdb");
@@ -454,9 +459,7 @@ public final class SnapshotService {
     copyFiles.put(token, file);
     try {
       writeKeys(newSnapshot(slots, Snapshot.Purpose.TRANSFER, atMoment), file);
-      try (Disk.Input input = disk.open(file)) {
-        RdbToCommands.convert(input, to, -1, isAborted);
-      }
+      reader.read(() -> disk.open(file));
     } finally {
       deleteQuietly(file);
       copyFiles.remove(token);
@@ -700,9 +703,8 @@ public final class SnapshotService {
     boolean worked = false;
     try {
       disk.delete(to);
-      try (Disk.Input input = disk.open(rdb);
-          Disk.Output output = disk.create(to)) {
-        RdbToCommands.convert(input, output, logTimestamp(), snapshot::isAborted);
+      try (Disk.Output output = disk.create(to)) {
+        RdbToCommands.convert(() -> disk.open(rdb), output, logTimestamp(), snapshot::isAborted);
         output.sync();
       }
       worked = true;

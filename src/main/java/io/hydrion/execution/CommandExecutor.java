@@ -4,6 +4,7 @@ import io.hydrion.execution.change.PostCommandTasks;
 import io.hydrion.execution.session.BlockedClient;
 import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.DatabaseKey;
+import io.hydrion.execution.session.InterruptedRead;
 import io.hydrion.execution.session.PendingReplies;
 import io.hydrion.execution.session.ReplyBarrier;
 import io.hydrion.execution.session.Session;
@@ -410,7 +411,7 @@ public final class CommandExecutor {
       if (refusal == null) {
         invoke(worker, request, out);
       } else {
-        out.error(refusal);
+        out.error(InterruptedRead.errorFor(waiter, refusal));
       }
       return request.suspension().waits() || !blocking.finish(waiter)
           ? null

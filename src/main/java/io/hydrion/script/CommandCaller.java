@@ -77,7 +77,6 @@ final class CommandCaller {
     session.selectDatabase(current.session.database());
     session.modes().isNoTouch = current.session.modes().isNoTouch;
     session.cluster().setReadsFromReplicas(current.session.cluster().readsFromReplicas());
-    session.setAsking(current.session.isAsking());
     session.cluster().setOnlySlot(current.onlySlot);
     setResp3(false);
   }

@@ -298,15 +298,13 @@ public final class Keyspace {
 
   // ---- slots that are on their way to or from another server
 
-  /** Hides slots from commands that list or count keys, or shows them again. */
-  public synchronized void hide(BitSet slots, boolean value) {
-    BitSet next = (BitSet) hidden.clone();
-    if (value) {
-      next.or(slots);
-    } else {
-      next.andNot(slots);
-    }
-    hidden = next;
+  /** Sets the slots that are hidden from commands that list or count keys, and keeps the set. */
+  public void setHidden(BitSet slots) {
+    hidden = slots;
+  }
+
+  /** Forgets that these slots have lost keys, because their import begins. */
+  public synchronized void markComplete(BitSet slots) {
     incomplete.andNot(slots);
   }
 
@@ -323,7 +321,7 @@ public final class Keyspace {
     incomplete.or(hidden);
   }
 
-  /** Whether any of these slots has lost keys since it was hidden for migration. */
+  /** Whether any of these slots has lost keys since {@link #markComplete}. */
   public synchronized boolean isIncomplete(BitSet slots) {
     return incomplete.intersects(slots);
   }

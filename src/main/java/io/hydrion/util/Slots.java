@@ -1,5 +1,7 @@
 package io.hydrion.util;
 
+import java.util.BitSet;
+
 /**
  * The hash slot of a key: the CRC16 (XMODEM) of its hash tag, or of the whole key, modulo {@value
  * #COUNT}, as in the Redis Cluster specification.
@@ -59,5 +61,12 @@ public final class Slots {
       crc = ((crc << 8) & 0xffff) ^ t0[(crc >>> 8) ^ (a[i] & 0xff)];
     }
     return crc;
+  }
+
+  /** Returns a new set of one slot. */
+  public static BitSet only(int slot) {
+    BitSet slots = new BitSet();
+    slots.set(slot);
+    return slots;
   }
 }

@@ -207,8 +207,6 @@ class ClusterEventsTest extends TwoNodes {
     call(first, "EVENT.APPEND {b}gone x");
     call(first, "EVENT.DELETE {b}gone");
     call(first, "EVENT.SNAPSHOT SAVE b 0 old");
-    assertThat(call(first, "CLUSTER SETSLOT " + slot("b") + " MIGRATING " + id(second)))
-        .contains("has event streams");
 
     move("b", first, second);
     assertThat(append(second, "b", 0)).as("a duplicate").contains("\"version\":0");
@@ -574,17 +572,5 @@ class ClusterEventsTest extends TwoNodes {
           .until(() -> follower.ids.containsKey("a") || !follower.faults.isEmpty());
       assertThat(follower.faults).isEmpty();
     }
-  }
-
-  @Test
-  void slotWithStreams_isNotGivenAwayBySetSlot() {
-    call(first, "SET b 1");
-    migrateKey("b", first, second);
-    append(first, "b", 0);
-    for (Hydrion node : List.of(second, first)) {
-      assertThat(call(node, "CLUSTER SETSLOT " + slot("b") + " NODE " + id(second)))
-          .contains("has event streams");
-    }
-    assertThat(read(second, "/streams/b")).containsExactly("b0");
   }
 }

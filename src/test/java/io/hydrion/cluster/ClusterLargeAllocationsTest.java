@@ -61,13 +61,7 @@ class ClusterLargeAllocationsTest extends TwoNodes {
               SET a @; GET a; MSET a @ b @ {a}@ 1; MGET a b {a}@; KEYS *; KEYS @; SCAN 0 MATCH @; RANDOMKEY
               EVENT.APPEND d @; EVENT.READ d; EVENT.READALL
               SCAN 8192; DEL a b {a}@; PUBLISH c @; WATCH a; MULTI; SET a @; GET a; EXEC
-              CLUSTER SETSLOT %1$d IMPORTING %2$s
-              """
-                  .formatted(slot("a"), id(second)));
-
-          succeed(
-              second,
-              "CLUSTER SETSLOT %d MIGRATING %s; SET {a}new @".formatted(slot("a"), id(first)));
+              """);
         });
   }
 
@@ -119,11 +113,20 @@ class ClusterLargeAllocationsTest extends TwoNodes {
   @Test
   void migrate_checksForFreeHeap() throws IOException {
     succeed(first, "SET {b}@ @; RPUSH b @");
-    succeed(second, "CLUSTER SETSLOT %d IMPORTING %s".formatted(slot("b"), id(first)));
-    assertAllCheckForFreeHeap(
-        directory,
-        () -> succeed(first, "MIGRATE 127.0.0.1 %d  0 60000 KEYS b {b}@".formatted(second.port())));
-    assertThat(call(second, "CLUSTER COUNTKEYSINSLOT " + slot("b"))).isEqualTo("2");
+    try (Hydrion other =
+        Hydrion.start(
+            Config.builder()
+                .port(0)
+                .bind("127.0.0.1")
+                .set("save", "")
+                .set("dir", directory.toString())
+                .build())) {
+      assertAllCheckForFreeHeap(
+          directory,
+          () ->
+              succeed(first, "MIGRATE 127.0.0.1 %d  0 60000 KEYS b {b}@".formatted(other.port())));
+      assertThat(other.store().size()).isEqualTo(2);
+    }
   }
 
   @Test

@@ -4,12 +4,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
+import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
 import io.hydrion.testing.Integration;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.MatchResult;
@@ -132,14 +134,19 @@ class ClusterMonitoringTest extends TwoNodes {
   @Test
   void slotsOnTheMove_areCounted_andASlotWithoutOwnerIsAWarning() throws IOException {
     Hydrion replica = replicaOfFirst();
-    for (int slot : List.of(1, 2)) {
-      call(second, "CLUSTER SETSLOT " + slot + " IMPORTING " + id(first));
-      call(first, "CLUSTER SETSLOT " + slot + " MIGRATING " + id(second));
+    BitSet slots = new BitSet();
+    slots.set(1, 3);
+    Runnable resume = stopTimers(second); // or it would end the import that no source feeds
+    try {
+      authority.propose(new TopologyChange.Receive(slots, id(second))).join();
+      LocalQuorums.deliveredTopology(authority);
+      assertThat(get(replica, "/cluster/members"))
+          .contains(
+              "\"moves\":[{\"from\":\"%s\",\"to\":\"%s\",\"slots\":2}]"
+                  .formatted(id(first), id(second)));
+    } finally {
+      resume.run();
     }
-    assertThat(get(replica, "/cluster/members"))
-        .contains(
-            "\"moves\":[{\"from\":\"%s\",\"to\":\"%s\",\"slots\":2}]"
-                .formatted(id(first), id(second)));
     assertThat(call(first, "INFO.WARNINGS")).doesNotContain("cluster-down");
     call(first, "CLUSTER DELSLOTS 5");
     awaitReply(first, "INFO.WARNINGS", "[[id, cluster-down, severity, critical");

@@ -8,9 +8,13 @@ import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.engine.EngineParts;
 import io.hydrion.execution.session.Session;
+import io.hydrion.persistence.rdb.RdbToCommands;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.Nightly;
+import io.hydrion.util.Slots;
+import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
 import java.net.InetAddress;
@@ -18,9 +22,7 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.time.Duration;
 import java.util.BitSet;
-import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntConsumer;
@@ -206,26 +208,8 @@ class ClusterMoveTargetTest extends TwoNodes {
   }
 
   @Test
-  void slotThatMovesKeyByKey_cannotAlsoMoveAtomically() throws IOException {
-    call(first, "SET b 1");
-    migrateKey("b", first, second);
-    BitSet slots = new BitSet();
-    slots.set(3300);
-    for (Hydrion to : List.of(second, join())) {
-      assertThat(call(first, "CLUSTER MIGRATESLOTS SLOTSRANGE 3300 3300 NODE " + id(to)))
-          .contains("key by key");
-      assertThat(authority.propose(new TopologyChange.Receive(slots, id(to))))
-          .isCompletedExceptionally();
-    }
-    assertThat(call(first, "GET b")).isEqualTo("1");
-  }
-
-  @Test
-  void writeToAKeyThatIsMigrating_waits_andIsRedirected() throws Exception {
+  void writeToAKeyThatMigrateSends_waitsForItsEnd() throws Exception {
     call(first, "SET b old");
-    String setSlot = "CLUSTER SETSLOT " + slot("b");
-    assertThat(call(second, setSlot + " IMPORTING " + id(first))).isEqualTo("OK");
-    assertThat(call(first, setSlot + " MIGRATING " + id(second))).isEqualTo("OK");
     try (ServerSocket target = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"));
         Jedis client = direct(first)) {
       String migrate = "MIGRATE 127.0.0.1 %d b 0 60000".formatted(target.getLocalPort());
@@ -238,45 +222,10 @@ class ClusterMoveTargetTest extends TwoNodes {
         await().until(() -> sessions.all().stream().anyMatch(Session::isSuspended));
         link.getOutputStream().write("+OK\r\n+OK\r\n".getBytes(UTF_8));
         assertThat(reply.get()).isEqualTo("OK");
-        assertThat(write.get()).startsWith("ASK ");
+        assertThat(write.get()).isEqualTo("OK");
       }
-      assertThat(call(client, "GET b")).startsWith("ASK ");
+      assertThat(call(client, "GET b")).isEqualTo("new");
     }
-  }
-
-  @Test
-  void slotThatMovesAtomically_cannotBeOpenedByItsSourceOrTarget() {
-    List<String> replies = new CopyOnWriteArrayList<>();
-    whileCopying(
-        () -> {
-          replies.add(call(second, "CLUSTER SETSLOT 3300 IMPORTING " + id(first)));
-          replies.add(call(first, "CLUSTER SETSLOT 3300 MIGRATING " + id(second)));
-        });
-    assertThat(move()).isTrue();
-    assertThat(replies).hasSize(2).allMatch(reply -> reply.contains("CLUSTER MOVES"));
-  }
-
-  @Test
-  void slotThatAThirdNodeOpens_failsTheMove() throws IOException {
-    Hydrion third = join();
-    whileCopying(
-        () -> {
-          call(third, "CLUSTER SETSLOT 3300 IMPORTING " + id(first));
-          call(third, "SET {b}new 1");
-        });
-    assertThat(move()).isFalse();
-    assertThat(call(first, "GET {b}new")).isEqualTo("1");
-  }
-
-  @Test
-  void nodeThatImportsKeys_neitherLeavesNorBecomesAReplica() throws IOException {
-    Hydrion third = join();
-    call(first, "SET b 1");
-    migrateKey("b", first, third);
-    assertThat(authority.propose(new TopologyChange.Replicate(id(third), id(second))))
-        .isCompletedExceptionally();
-    assertThat(call(third, "CLUSTER LEAVE")).contains("key by key");
-    assertThat(call(first, "GET b")).isEqualTo("1");
   }
 
   @Test
@@ -356,25 +305,19 @@ class ClusterMoveTargetTest extends TwoNodes {
   }
 
   /** The replica takes over with what it had when the pause began, so it would lack the write. */
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void switchover_pausesWritesToASlotThatIsArriving(boolean arrivesInThePause) throws IOException {
+  @Test
+  void switchover_pausesWritesToASlotThatArrivesMeanwhile() throws IOException {
     Hydrion replica = join(Map.of());
     call(replica, "CLUSTER REPLICATE " + id(second));
     awaitReply(replica, "INFO replication", "master_link_status:up");
     String target = id(second);
-    assertThat(call(second, "CLUSTER SETSLOT 3300 IMPORTING " + id(first))).isEqualTo("OK");
     var sessions = TestServers.backend(second).context().sessions();
     try (Jedis client = direct(second)) {
-      call(client, "ASKING");
+
       FutureTask<String> write = new FutureTask<>(() -> call(client, "SET b 1"));
       beforeCommit =
           () -> {
-            if (arrivesInThePause) {
-              BitSet slots = new BitSet();
-              slots.set(slot("b"));
-              authority.propose(new TopologyChange.Assign(slots, target, true)).join();
-            }
+            authority.propose(new TopologyChange.Assign(slotOf("b"), target, true)).join();
             Thread.startVirtualThread(write);
             await()
                 .atMost(AWAIT_TIMEOUT)
@@ -408,18 +351,15 @@ class ClusterMoveTargetTest extends TwoNodes {
   }
 
   private static BitSet slotOf(String key) {
-    BitSet slots = new BitSet();
-    slots.set(slot(key));
-    return slots;
+    return Slots.only(slot(key));
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"MIGRATESLOTS", "IMPORTING", "MIGRATING", "NODE", "ADDSLOTS"})
+  @ValueSource(strings = {"MIGRATESLOTS", "MIGRATING", "NODE", "ADDSLOTS"})
   void formerReplicaThatGetsItsFirstSlot_showsNoOldKeys(String way) throws IOException {
     Hydrion former = formerReplica();
     switch (way) {
       case "MIGRATESLOTS" -> assertThat(move(former)).isTrue();
-      case "IMPORTING" -> awaitReply(former, "CLUSTER SETSLOT 3300 IMPORTING " + id(first), "OK");
       case "MIGRATING" -> awaitReply(first, "CLUSTER SETSLOT 3300 MIGRATING " + id(former), "OK");
       case "NODE" -> awaitReply(first, "CLUSTER SETSLOT 3300 NODE " + id(former), "OK");
       default -> {
@@ -430,14 +370,101 @@ class ClusterMoveTargetTest extends TwoNodes {
     assertThat(call(first, "KEYS *")).isEqualTo("[]");
   }
 
-  @Test
-  void keysOfAnInterruptedImport_survive_whenTheirNodeGetsItsFirstSlot() throws IOException {
+  @ParameterizedTest
+  @CsvSource({
+    "XADD b 1 f old, XREAD BLOCK 0 STREAMS b $, XADD b 2 f new, '[[b, [[2-0, [f, new]]]]]'",
+    "TS.ADD b 1 1, TS.READ b $ BLOCK 0 1, TS.ADD b 2 7, '[[2, 7]]'"
+  })
+  void forwardedReaderOfNewEntries_missesNone_whenItsSlotMoves(
+      String before, String read, String after, String reply) throws IOException {
     Hydrion third = join();
+    call(first, before);
+    FutureTask<String> reader = new FutureTask<>(() -> call(third, read));
+    Thread.startVirtualThread(reader);
+    awaitReply(first, "INFO clients", "blocked_clients:1");
+    Runnable resume = stopTimers(third); // a timer sends redirected commands again
+    try {
+      assertThat(move()).isTrue();
+      call(second, after);
+    } finally {
+      resume.run();
+    }
+    assertThat(reader).succeedsWithin(Duration.ofSeconds(20)).isEqualTo(reply);
+  }
+
+  /** The source then loses the event, as in a failover, and gives its version to another. */
+  @Test
+  void eventsOfAnAbortedImport_doNotKeepTheSlotFromMoving() throws IOException {
+    Hydrion successor = join();
+    call(first, "EVENT.APPEND b lost");
+    beforeCommit =
+        () -> authority.propose(new TopologyChange.Abandon(slotOf("b"), id(second))).join();
+    assertThat(move()).isFalse();
+    awaitReply(second, "CLUSTER MOVES", "slots_arriving:0");
+    beforeCommit = () -> {};
+    assign("b", successor);
+    call(successor, "EVENT.APPEND b kept");
+    startMove("b", successor, second);
+    awaitReply(successor, "CLUSTER MOVES", "moves_done:1");
+    assertThat(call(second, "EVENT.READ b")).contains("kept").doesNotContain("lost");
+  }
+
+  /** This is the state of a node that has crashed during an import. */
+  @Test
+  void keysOfAnUnfinishedImport_areNotCounted_andAreRemoved() {
     call(second, "SET a 1");
-    migrateKey("a", second, third);
-    call(third, "CLUSTER SETSLOT " + slot("a") + " STABLE");
-    assertThat(move(third)).isTrue();
-    call(third, "CLUSTER SETSLOT " + slot("a") + " IMPORTING " + id(second));
-    assertThat(call(first, "GET a")).isEqualTo("1");
+    Runnable resume = stopTimers(second);
+    try {
+      assign("a", first);
+      authority.propose(new TopologyChange.Receive(slotOf("a"), id(second))).join();
+      LocalQuorums.deliveredTopology(authority);
+      assertThat(call(second, "CLUSTER COUNTKEYSINSLOT " + slot("a"))).isEqualTo("1");
+      assertThat(call(first, "DBSIZE")).isEqualTo("0");
+      assertThat(call(first, "KEYS *")).isEqualTo("[]");
+    } finally {
+      resume.run();
+    }
+    awaitReply(second, "CLUSTER COUNTKEYSINSLOT " + slot("a"), "0");
+  }
+
+  @Test
+  void setSlot_thatIsRepeatedDuringItsMove_succeedsWithIt() {
+    String migrating = "CLUSTER SETSLOT 3300 MIGRATING " + id(second);
+    FutureTask<String> again = new FutureTask<>(() -> call(first, migrating));
+    var sessions = TestServers.backend(first).context().sessions();
+    whileCopying(
+        () -> {
+          Thread.startVirtualThread(again);
+          await().until(() -> sessions.all().stream().filter(Session::isSuspended).count() == 2);
+        });
+    assertThat(call(first, migrating)).isEqualTo("OK");
+    assertThat(again).succeedsWithin(AWAIT_TIMEOUT).isEqualTo("OK");
+    assertThat(call(first, "CLUSTER MOVES")).contains("moves_done:1", "moves_failed:0");
+  }
+
+  @Test
+  void largeModuleValue_isExportedInPieces_andArrivesIntact() throws IOException {
+    call(first, "CONFIG SET rdbcompression no");
+    call(first, "BF.RESERVE b 0.01 4000000");
+    call(first, "BF.ADD b item");
+    call(first, "JSON.SET {b}small $ [1]");
+    AtomicInteger longestWrite = new AtomicInteger();
+    Disk.Output output =
+        (Disk.Output)
+            Proxy.newProxyInstance(
+                getClass().getClassLoader(),
+                new Class<?>[] {Disk.Output.class},
+                (self, method, args) -> longestWrite.accumulateAndGet((int) args[2], Math::max));
+    EngineParts.snapshots(TestServers.engine(first))
+        .readSlots(
+            slotOf("b"),
+            () -> {},
+            rdb -> RdbToCommands.convert(rdb, output, -1, () -> false),
+            () -> false);
+    assertThat(longestWrite.get()).isBetween(1, 1 << 20);
+
+    assertThat(move()).isTrue();
+    assertThat(call(second, "BF.MEXISTS b item other")).isEqualTo("[1, 0]");
+    assertThat(call(second, "JSON.GET {b}small")).isEqualTo("[1]");
   }
 }

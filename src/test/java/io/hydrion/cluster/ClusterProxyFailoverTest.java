@@ -24,7 +24,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 import java.util.concurrent.Callable;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
@@ -32,7 +31,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import redis.clients.jedis.Jedis;
 
 /**
  * Tests what a client of the proxy port sees while the node that owns its key fails and is
@@ -302,33 +300,6 @@ class ClusterProxyFailoverTest extends TwoNodes {
     call(first, "CONFIG SET cluster-node-timeout 20");
     second.close();
     assertThat(call(first, "MSET a 1 b 2")).startsWith("INDOUBT ");
-  }
-
-  /**
-   * The key "a" reaches this node after it has done its part, and before the owner does its own.
-   */
-  @ParameterizedTest
-  @CsvSource({
-    "FLUSHALL, +OK, OK, 0",
-    "KEYS a*, *0, [a], 1",
-    "KEYS a*, *1;$1;a, [a], 1",
-  })
-  void commandForAllNodes_coversAKeyThatMigratesMeanwhile_once(
-      String command, String ownersReply, String reply, String keysLeft) throws IOException {
-    authority.propose(new TopologyChange.Move(slot("a"), id(first))).join();
-    try (ScriptedOwner node = new ScriptedOwner();
-        Jedis target = direct(first)) {
-      String name = "cmdstat_" + command.split(" ")[0].toLowerCase(Locale.ROOT);
-      send(command);
-      node.expect(command);
-      // This node counts the client's command, and then its own part.
-      until(() -> call(target, "INFO commandstats").contains(name + ":calls=2"));
-      call(target, "ASKING");
-      call(target, "SET a 1");
-      node.reply(ownersReply.split(";"));
-      assertThat(replies(1)).isEqualTo("[" + reply + "]");
-      assertThat(call(target, "DBSIZE")).isEqualTo(keysLeft);
-    }
   }
 
   @Test

@@ -279,11 +279,12 @@ class ClusterProxyTest extends TwoNodes {
   void arrivedSlot_isListedAsSoonAsItIsServed() {
     BitSet slots = new BitSet();
     slots.set(slot("a"));
-    TestServers.backend(first).context().keyspace().hide(slots, true);
+    Runnable resume = stopTimers(first); // or it would end the import that no source feeds
     authority.propose(new TopologyChange.Receive(slots, id(first))).join();
     authority
         .propose(new TopologyChange.CommitMigration(slots, id(second), id(first), false))
         .join();
+    resume.run();
     try (Jedis client = direct(first)) {
       await().atMost(AWAIT_TIMEOUT).until(() -> call(client, "SET a 1").equals("OK"));
       assertThat(client.scan("0").getResult()).containsExactly("a");
@@ -418,17 +419,6 @@ class ClusterProxyTest extends TwoNodes {
       assertThat(call(first, "FUNCTION KILL")).startsWith("BUSY");
       assertThat(call(first, "SCRIPT KILL")).isEqualTo("OK");
       assertThat(String.valueOf(caller.read())).contains("Script killed by user");
-    }
-  }
-
-  @Test
-  void keyThatHasMigrated_isReadByAUserWhoMayNotSendAsking() throws IOException {
-    call(first, "ACL SETUSER app on nopass ~* +@read +@write");
-    call(first, "SET b 1");
-    migrateKey("b", first, second);
-    try (Jedis client = connect(first)) {
-      client.auth("app", "x");
-      assertThat(call(client, "GET b")).isEqualTo("1");
     }
   }
 

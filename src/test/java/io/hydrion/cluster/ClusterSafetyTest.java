@@ -110,8 +110,6 @@ class ClusterSafetyTest extends TwoNodes {
     call(first, "SET b 1");
     assertThat(call(first, "MIGRATE 127.0.0.1 " + second.port() + " b 0 60000 REPLACE"))
         .contains("MOVED");
-    assertThat(call(join(), "CLUSTER SETSLOT " + slot("b") + " NODE " + id(second)))
-        .startsWith("ERR Send SETSLOT");
     assertThat(call(first, "GET b")).isEqualTo("1");
   }
 
@@ -137,16 +135,6 @@ class ClusterSafetyTest extends TwoNodes {
     assertThat(first.store().size()).isZero();
     assertThat(authority.topology().nodes()).hasSize(2);
     assertThat(call(second, "GET b")).isEqualTo("1");
-  }
-
-  @Test
-  void keysOfAHalfMovedSlot_canMoveBack() {
-    call(first, "SET b 1");
-    call(second, "CLUSTER SETSLOT " + slot("b") + " IMPORTING " + id(first));
-    assertThat(call(first, "MIGRATE 127.0.0.1 " + second.port() + " b 0 60000")).isEqualTo("OK");
-    assertThat(call(second, "MIGRATE 127.0.0.1 " + first.port() + " b 0 60000")).isEqualTo("OK");
-    call(second, "CLUSTER SETSLOT " + slot("b") + " STABLE");
-    assertThat(call(first, "GET b")).isEqualTo("1");
   }
 
   @Test
@@ -369,6 +357,7 @@ class ClusterSafetyTest extends TwoNodes {
   /** After a crash, a node can tell only from the topology that it has handed a slot over. */
   @Test
   void keysOfASlotThatWasHandedOver_areDeleted_butNoOthers() {
+    call(first, "CONFIG SET cluster-quarantine-seconds 0");
     call(first, "SET b 1");
     call(first, "SET c 1");
     authority.propose(new TopologyChange.Assign(slots("c"), id(second), true)).join();

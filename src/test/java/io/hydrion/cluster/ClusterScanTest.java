@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -137,25 +136,6 @@ class ClusterScanTest extends TwoNodes {
       startMove("b", first, second);
       await().atMost(AWAIT_TIMEOUT).until(() -> call(direct, "GET b").startsWith("MOVED "));
       assertThat(call(client, "BLESS GET b")).isEqualTo("[NO-EVICT]");
-    }
-  }
-
-  @Test
-  void commandsForAllNodes_coverBothNodesOfASlotThatMovesKeyByKey() throws IOException {
-    Hydrion third = join();
-    try (Jedis client = connect(first)) {
-      List<String> keys = new ArrayList<>(fill(client, "{b}"));
-      keys.addAll(fill(client, "k"));
-      keys.subList(0, 30).forEach(key -> migrateKey(key, first, third));
-      String cursor = "0";
-      do {
-        cursor = step(client, "SCAN " + cursor);
-      } while (!cursor.equals("0"));
-      assertThat(found).containsExactlyInAnyOrderElementsOf(keys);
-      assertThat(client.keys("*")).hasSameElementsAs(keys);
-      assertThat(client.dbSize()).isEqualTo(keys.size());
-      client.flushAll();
-      assertThat(client.get("{b}0")).isNull();
     }
   }
 }

@@ -151,22 +151,6 @@ class ClusterSearchTest extends TwoNodes {
   }
 
   @Test
-  void slotThatMovesKeyByKey_isCoveredOnce() {
-    assertThat(call(first, "FT.CREATE i SCHEMA n NUMERIC")).isEqualTo("OK");
-    List.of("{a}1 n 1", "{a}2 n 2", "b n 3").forEach(fields -> call(first, "HSET " + fields));
-    call(first, "CLUSTER SETSLOT " + slot("a") + " IMPORTING " + id(second));
-    call(second, "CLUSTER SETSLOT " + slot("a") + " MIGRATING " + id(first));
-    // COPY leaves the second key on both nodes.
-    for (String keys : List.of("{a}1 0 5000", "{a}2 0 5000 COPY")) {
-      assertThat(call(second, "MIGRATE 127.0.0.1 " + first.port() + " " + keys)).isEqualTo("OK");
-      assertThat(call(first, "FT.SEARCH i * NOCONTENT SORTBY n")).isEqualTo("[3, {a}1, {a}2, b]");
-      assertThat(call(second, "FT.SEARCH i * LIMIT 0 0")).isEqualTo("[3]");
-      assertThat(call(second, "FT.AGGREGATE i * GROUPBY 0 REDUCE SUM 1 @n AS s"))
-          .isEqualTo("[1, [s, 6]]");
-    }
-  }
-
-  @Test
   void shardThatIsDown_failsTheQuery() {
     filled();
     call(first, "CONFIG SET cluster-node-timeout 0"); // do not wait for a failover

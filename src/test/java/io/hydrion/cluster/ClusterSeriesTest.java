@@ -71,22 +71,10 @@ class ClusterSeriesTest extends TwoNodes {
   }
 
   @Test
-  void slotThatMovesKeyByKey_keepsItsRules_andIsReadOnce() {
+  void slotThatSetSlotMoves_keepsItsRules_andIsReadOnce() {
     create();
-    String setSlot = "CLUSTER SETSLOT " + slot("a");
-    String migrate = "MIGRATE 127.0.0.1 " + first.port() + " %s 0 60000";
-    call(first, setSlot + " IMPORTING " + id(second));
-    call(second, setSlot + " MIGRATING " + id(first));
-    try (Jedis source = direct(second)) {
-      assertThat(call(source, migrate.formatted("{a}d"))).isEqualTo("OK");
-      assertThat(call(source, "TS.QUERYINDEX l=v")).isEqualTo("[{a}d, {b}s]");
-      assertThat(call(source, "TS.ADD {a}s 10 1")).startsWith("TRYAGAIN");
-      assertThat(call(source, "TS.MGET LATEST FILTER l=v")).startsWith("TRYAGAIN");
-      assertThat(call(source, "TS.MRANGE - + LATEST FILTER l=v")).startsWith("TRYAGAIN");
-      assertThat(call(source, migrate.formatted("{a}s"))).isEqualTo("OK");
-      assertThat(call(source, "TS.MRANGE - + LATEST FILTER l=v")).isEqualTo(ALL);
-    }
-    call(first, setSlot + " NODE " + id(first));
+    assertThat(call(first, "CLUSTER SETSLOT " + slot("a") + " NODE " + id(first))).isEqualTo("OK");
+    assertThat(call(second, "TS.MRANGE - + LATEST FILTER l=v")).isEqualTo(ALL);
     awaitReply(first, "TS.ADD {a}s 987654321 1", "987654321");
     awaitReply(second, "TS.MRANGE - + FILTER l=v", ALL);
   }

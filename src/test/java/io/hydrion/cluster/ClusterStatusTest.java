@@ -194,18 +194,4 @@ class ClusterStatusTest extends TwoNodes {
     call(first, "CONFIG SET import-mode no");
     awaitNoProblem();
   }
-
-  @Test
-  @Integration
-  void openSlot_andTheKeysThatItLeavesBehind_areNamed() {
-    call(first, "SET b 1");
-    call(second, "CLUSTER SETSLOT 3300 IMPORTING " + id(first));
-    awaitStatus(second, address(first) + " has left slot 3300 open.*--cluster fix");
-
-    call(second, "CLUSTER SETSLOT 3300 NODE " + id(second));
-    awaitStatus(second, address(first) + " has keys that no client sees.*SETSLOT 3300 IMPORTING");
-
-    call(first, "CLUSTER SETSLOT 3300 NODE " + id(first));
-    awaitNoProblem();
-  }
 }

@@ -373,39 +373,20 @@ class ClusterStoresTest extends TwoNodes {
   }
 
   @Test
-  void moveByKeys_redirectsInEachStore_andLeavesNoneBehind() {
+  void setSlot_movesTheKeysOfEachStore() {
     on(first, "STORE.CREATE s; SET b 0; SELECT s; SET b 1");
-    on(second, "CLUSTER SETSLOT 3300 IMPORTING " + id(first));
-    on(first, "CLUSTER SETSLOT 3300 MIGRATING " + id(second));
-    assertThat(on(first, "MOVE b s")).startsWith("TRYAGAIN");
-    assertThat(on(first, "MULTI; SELECT s; SET b 2; EXEC")).contains("TRYAGAIN");
-    String migrate = "MIGRATE 127.0.0.1 " + second.port() + " b %d 60000";
-    assertThat(on(first, migrate.formatted(0))).isEqualTo("OK");
-    assertThat(on(first, "GET b; SELECT s; GET b")).startsWith("ASK").endsWith("OK; 1");
-
     String end = "CLUSTER SETSLOT 3300 NODE " + id(second);
-    assertThat(on(second, end)).contains("still has keys of hash slot 3300 in database 16");
-    assertThat(on(first, end)).contains("while I still hold keys");
-    assertThat(on(first, "SELECT s; " + migrate.formatted(16))).isEqualTo("OK; OK");
-    assertThat(viaProxy(first, "SELECT s; GET b")).isEqualTo("OK; 1");
     assertThat(on(second, end + "; GET b; SELECT s; GET b")).isEqualTo("OK; 0; OK; 1");
   }
 
   @Test
   @Integration
-  void reshardOfRedisCli_stopsAtTheKeysOfAStore_whichStayReachable() throws Exception {
+  void reshardOfRedisCli_movesTheKeysOfAStore() throws Exception {
     assertThat(slot("{06S}")).isZero();
     on(first, "STORE.CREATE s; SET {06S} 0; SELECT s; SET {06S} 1");
     String reshard =
         "reshard %s --cluster-slots 1 --cluster-from " + id(first) + " --cluster-to " + id(second);
-    for (String command : List.of(reshard, "fix %s")) {
-      assertThat(redisCli(command)).contains("still has keys of hash slot 0 in database 16");
-      for (Hydrion node : List.of(first, second)) {
-        assertThat(viaProxy(node, "GET {06S}; SELECT s; GET {06S}")).isEqualTo("0; OK; 1");
-      }
-    }
-    on(first, "SELECT s; MIGRATE 127.0.0.1 " + second.port() + " {06S} 16 60000");
-    redisCli("fix %s");
+    assertThat(redisCli(reshard)).doesNotContain("ERR");
     awaitOn(second, "GET {06S}; SELECT s; GET {06S}", "0; OK; 1");
   }
 
@@ -419,11 +400,9 @@ class ClusterStoresTest extends TwoNodes {
 
   @Test
   @Integration
-  void leftoverKeysOfAStore_areReported_quarantined_andImportedByName() throws IOException {
+  void leftoverKeysOfAStore_areQuarantined_andImportedByName() throws IOException {
     on(first, "STORE.CREATE s; STORE.CREATE gone; SELECT s; SET b 1; SELECT gone; SET b 2");
     authority.propose(new TopologyChange.Assign(slotOf("b"), id(second), true)).join();
-    awaitReply(first, "CLUSTER PROBLEMS", "has keys that no client sees");
-    authority.propose(new TopologyChange.Receive(slotOf("b"), id(first))).join();
     await().atMost(AWAIT_TIMEOUT).until(() -> !call(first, "INFO keyspace").contains("keys="));
 
     on(first, "STORE.DROP s; STORE.DROP gone; STORE.CREATE s NUMBER 17");

@@ -141,25 +141,12 @@ class ClusterTablesTest extends TwoNodes {
   }
 
   @Test
-  void view_doesNotHideATableWhoseSlotIsMoving() {
-    assertThat(sql(second, "1", "a", "CREATE TABLE a AS SELECT 7 AS n")).isEqualTo("1");
-    call(first, "CLUSTER SETSLOT " + slot("a") + " IMPORTING " + id(second));
-    call(second, "CLUSTER SETSLOT " + slot("a") + " MIGRATING " + id(first));
-    assertThat(call(second, "MIGRATE 127.0.0.1 " + first.port() + " a 0 30000")).isEqualTo("OK");
-    for (Hydrion node : List.of(first, second)) {
-      assertThat(sql(node, "0", "CREATE VIEW a AS SELECT 1")).startsWith("-TRYAGAIN");
-    }
-  }
-
-  @Test
-  void slotThatMovesKeyByKey_failsTheLoad() {
+  void cursorOfASlotThatHasMoved_isRefused() {
     String page = call(second, "TABLE.SCAN " + slot("a") + " KEYS *");
     String cursor = page.substring(1, page.indexOf(','));
     long ofOtherSeed = Long.parseLong(cursor) ^ (1L << 20);
     assertThat(call(second, "TABLE.SCAN " + ofOtherSeed + " KEYS *")).startsWith("TRYAGAIN");
-    call(first, "CLUSTER SETSLOT " + slot("a") + " IMPORTING " + id(second));
     call(second, "CLUSTER SETSLOT " + slot("a") + " MIGRATING " + id(first));
-    assertThat(call(first, "TABLE.LOAD b FROM KEYS *")).startsWith("TRYAGAIN Slot " + slot("a"));
     assertThat(call(second, "TABLE.SCAN " + cursor + " KEYS *")).startsWith("TRYAGAIN");
     assertThat(call(first, "TABLE.LOAD b FROM KEYS {b}*")).isEqualTo("0");
   }

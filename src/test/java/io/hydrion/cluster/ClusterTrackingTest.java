@@ -123,18 +123,12 @@ class ClusterTrackingTest extends TwoNodes {
     }
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {true, false})
-  void slotThatLeaves_invalidatesItsMissingKeysToo(boolean isWhole) throws IOException {
+  @Test
+  void slotThatLeaves_invalidatesItsMissingKeysToo() throws IOException {
     try (CachingClient client = new CachingClient(first.port(), "")) {
       client.call("GET b");
       assertThat(client.call("GET c")).isNull();
-      if (isWhole) {
-        move("b");
-      } else {
-        call(second, "CLUSTER SETSLOT " + slot("b") + " IMPORTING " + id(first));
-        call(first, "CLUSTER SETSLOT " + slot("b") + " MIGRATING " + id(second));
-      }
+      move("b");
       assertThat(client.awaitInvalidation("b")).containsExactly("b");
       assertThat(client.takeInvalidated()).isEmpty();
     }

@@ -125,6 +125,47 @@ class ForwardedWaitMatrixTest extends TwoNodes {
     }
   }
 
+  @Test
+  void pop_thatFollowsItsSlot_repliesToAHalfClosedClient() throws IOException {
+    call(second, "RPUSH {a}jobs early");
+    Runnable resume = stopTimers(second); // so that it keeps the list without the slot
+    assign("a", first);
+    Runnable release = obstruct(Reason.LOCK);
+    String[][] pop = {{"BLPOP", "{a}jobs", "0"}};
+    try (WaitingCaller caller =
+        new WaitingCaller(first, TestServers.proxyPort(first), Port.RESP, pop)) {
+      await().until(() -> sessions(first).anyMatch(each -> each.awaits(Reason.BLOCKED)));
+      assign("a", second);
+      resume.run();
+      expectElementAfterHalfClose(caller, release);
+    } finally {
+      resume.run();
+      release.run();
+    }
+  }
+
+  @Test
+  void pop_inATransactionWithSelect_repliesToAHalfClosedClient() throws IOException {
+    call(second, "RPUSH {a}jobs early");
+    Runnable release = obstruct(Reason.LOCK);
+    String[][] commands = {{"MULTI"}, {"SELECT", "0"}, {"BLPOP", "{a}jobs", "0"}, {"EXEC"}};
+    try (WaitingCaller caller =
+        new WaitingCaller(first, TestServers.proxyPort(first), Port.RESP, commands)) {
+      expectElementAfterHalfClose(caller, release);
+    } finally {
+      release.run();
+    }
+  }
+
+  private void expectElementAfterHalfClose(WaitingCaller caller, Runnable release)
+      throws IOException {
+    await().until(() -> sessions(second).anyMatch(each -> each.awaits(Reason.LOCK)));
+    caller.leave(Way.HALF_CLOSE, () -> {});
+    await().until(() -> sessions(second).anyMatch(each -> each.isSuspended() && each.hasLeft()));
+    release.run();
+    assertThat(caller.readUntil("early")).contains("early");
+  }
+
   /** Makes writes on the second node wait, and returns what ends that. It may be run twice. */
   private Runnable obstruct(Reason reason) {
     if (reason != Reason.LOCK) {

@@ -21,6 +21,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.io.TempDir;
@@ -133,15 +134,6 @@ public abstract class TwoNodes {
         .isEqualTo("OK");
   }
 
-  /** Opens the slot of a key for a key-by-key migration, and migrates only that key. */
-  static void migrateKey(String key, Hydrion from, Hydrion to) {
-    String setSlot = "CLUSTER SETSLOT " + slot(key);
-    assertThat(call(to, setSlot + " IMPORTING " + id(from))).isEqualTo("OK");
-    assertThat(call(from, setSlot + " MIGRATING " + id(to))).isEqualTo("OK");
-    assertThat(call(from, "MIGRATE 127.0.0.1 %d %s 0 60000".formatted(to.port(), key)))
-        .isEqualTo("OK");
-  }
-
   /** Gives a primary a replica that counts as in sync, but confirms nothing. */
   void addSilentReplica(Hydrion primary) {
     String id = "f".repeat(40);
@@ -151,5 +143,27 @@ public abstract class TwoNodes {
         .join();
     authority.propose(new TopologyChange.Replicate(id, id(primary))).join();
     authority.propose(new TopologyChange.InSync(id(primary), Set.of(id), 0)).join();
+  }
+
+  /** Keeps a node's timers from running until the result is run. */
+  static Runnable stopTimers(Hydrion node) {
+    CompletableFuture<Void> stopped = new CompletableFuture<>();
+    CompletableFuture<Void> resumed = new CompletableFuture<>();
+    TestServers.backend(node)
+        .timers()
+        .after(
+            0,
+            () -> {
+              stopped.complete(null);
+              resumed.join();
+            });
+    stopped.join();
+    return () -> resumed.complete(null);
+  }
+
+  /** Gives the slot of a key to a node, without any of its data. */
+  void assign(String key, Hydrion to) {
+    authority.propose(new TopologyChange.Assign(Slots.only(slot(key)), id(to), true)).join();
+    LocalQuorums.deliveredTopology(authority);
   }
 }

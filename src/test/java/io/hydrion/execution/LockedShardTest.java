@@ -567,7 +567,7 @@ class LockedShardTest {
     run("SET arriving 1");
     BitSet slots = new BitSet();
     slots.set(Slots.of(Bytes.of("arriving"), 0, "arriving".length()));
-    context().keyspace().hide(slots, true);
+    context().keyspace().setHidden(slots);
     SlowScript script = holdShard();
     long limit = context().budget().used() - 2_000_000;
     assertThat(context().settings().set("maxmemory", "" + limit)).isNull();

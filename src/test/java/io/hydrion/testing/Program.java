@@ -25,6 +25,7 @@ public enum Program {
    * 7.0.15.
    */
   SYSTEM_REDIS("redis-server", "redis-server"),
+  SYSTEM_REDIS_CLI("redis-cli", "redis-tools"),
   CHROMIUM("chromium", "chromium"),
   CHROMEDRIVER("chromedriver", "chromium-driver"),
   GXX("g++", "g++"),

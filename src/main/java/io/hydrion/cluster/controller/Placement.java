@@ -88,7 +88,7 @@ public final class Placement {
    */
   public static @Nullable Transfer surplus(Topology topology, String id, int slotsMax) {
     BitSet own = topology.slots(id);
-    topology.moves().keySet().forEach(own::clear); // skip slots that an operator is migrating
+    topology.splitSlots().keySet().forEach(own::clear);
     List<Node> primaries =
         topology.nodes().stream()
             .filter(node -> node.isPrimary() && node.info().weight() > 0)

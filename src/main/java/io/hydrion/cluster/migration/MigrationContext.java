@@ -12,6 +12,7 @@ import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.expiry.ActiveExpiry;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.Scheduler;
+import java.util.List;
 
 /** The server components that slot migrations need. */
 public record MigrationContext(
@@ -28,6 +29,15 @@ public record MigrationContext(
     Replication replication,
     MigratingStreams streams,
     Scheduler timers) {
+  SlotKeys keys() {
+    return new SlotKeys(this);
+  }
+
+  /** Everything that lives in slots. */
+  List<SlotContents> contents() {
+    return List.of(keys(), streams);
+  }
+
   /** Whether this node refuses keys or events because of its disk, or would as a primary. */
   boolean refusesWrites() {
     return context.flags().diskError() != null || !streams.isWritable();

@@ -60,28 +60,11 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
      */
     STORES(11),
 
-    /**
-     * Asks whether a slot still has keys outside database 0. The slot is passed in place of the
-     * migration number. The response is empty, or the number of such a database.
-     */
-    KEYS_LEFT(12),
-
     /** Asks a replica whether it could take over. The response is as for {@link #SUCCEED}. */
     PROBE(13),
 
     /** Asks the source whether it still runs a migration. The response is empty if it does not. */
-    RUNNING(14),
-
-    /**
-     * Asks whether a slot, passed as for {@link #KEYS_LEFT}, has event streams. The response is
-     * empty, or an error reply.
-     */
-    STREAMS_LEFT(15),
-    /**
-     * Asks whether a node has stale keys that it would show with the given slots. The body is as
-     * for {@link #BEGIN}, and the response is empty if it has none.
-     */
-    STALE_KEYS(16);
+    RUNNING(14); // 12, 15 and 16 have been used
 
     private final int id;
 
@@ -109,11 +92,6 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
     System.arraycopy(from.getBytes(US_ASCII), 0, body, 0, ID);
     System.arraycopy(bits, 0, body, ID, bits.length);
     return body;
-  }
-
-  /** Creates a message that contains the sender's id and some slots. */
-  static MigrationMessage of(Kind kind, String id, BitSet slots) {
-    return new MigrationMessage(kind, 0, body(id, slots));
   }
 
   /** Creates a message that contains only the sender's id. */

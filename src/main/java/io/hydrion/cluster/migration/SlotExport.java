@@ -4,20 +4,15 @@ import io.hydrion.cluster.migration.MigrationMessage.Kind;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.memory.NoMemoryException;
-import io.hydrion.replication.BacklogReader;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
-import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.locks.LockSupport;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,15 +26,6 @@ import org.slf4j.LoggerFactory;
 public final class SlotExport {
   private static final Logger LOG = LoggerFactory.getLogger(SlotExport.class);
 
-  /**
-   * The chunk size of a migration, in bytes. The target acknowledges each chunk before the next is
-   * sent.
-   */
-  private static final int CHUNK_BYTES = 256 * 1024;
-
-  /** Commands pause once the target node lags by less than this. */
-  private static final int CLOSE_BYTES = 64 * 1024;
-
   private static final long ANSWER_MILLIS = 30_000;
 
   private static final long SAVE_MILLIS = 500_000;
@@ -51,7 +37,6 @@ public final class SlotExport {
   private static final long TAKE_MILLIS = 1000;
 
   private static final long CATCH_UP_NANOS_MAX = 600_000_000_000L;
-  private static final long WAIT_NANOS = 200_000;
 
   /** The error that restarts a migration because the named stores have changed. */
   static final String STORES_CHANGED = "the stores have changed meanwhile";
@@ -69,20 +54,13 @@ public final class SlotExport {
   private final BitSet slots;
   private final String to;
   private final boolean isPinned;
-  private final Sender sender = new Sender();
+  private final boolean savesSnapshot;
   private volatile State state = State.COPYING;
   private volatile boolean isAborted;
   private volatile long sent;
-  private @Nullable BacklogReader tail;
-
-  /** Whether the target has no slots yet, so that clients load no function libraries there. */
-  private boolean isTargetNew;
 
   /** The stores that both nodes had when the move began. */
   private List<StoreDefinition> stores = List.of();
-
-  /** The position in the event log up to which the migration target has received the events. */
-  private long eventPosition;
 
   /**
    * Whether the migration target has received data that may not be in its append log or on its
@@ -95,13 +73,21 @@ public final class SlotExport {
    * @param to the ID of the target node
    * @param isPinned whether an operator requested the move, which exempts the slots from
    *     rebalancing
+   * @param savesSnapshot whether a target without an append log saves keys that are on disk here
    */
-  SlotExport(MigrationContext server, long number, BitSet slots, String to, boolean isPinned) {
+  SlotExport(
+      MigrationContext server,
+      long number,
+      BitSet slots,
+      String to,
+      boolean isPinned,
+      boolean savesSnapshot) {
     this.server = server;
     this.number = number;
     this.slots = slots;
     this.to = to;
     this.isPinned = isPinned;
+    this.savesSnapshot = savesSnapshot;
   }
 
   long number() {
@@ -157,10 +143,6 @@ public final class SlotExport {
       worked = true;
       throw new IOException(e.getMessage(), e);
     } finally {
-      BacklogReader opened = tail;
-      if (opened != null) {
-        opened.close();
-      }
       if (!worked) {
         server
             .quorum()
@@ -168,11 +150,8 @@ public final class SlotExport {
       }
     }
     state = State.CLEANING;
-    try {
-      OrphanKeyCleaner.remove(server, slots);
-    } finally {
-      server.context().keyspace().hide(slots, false);
-    }
+    // Event streams stay hidden, because reads that began before the handover may be using them.
+    Leftovers.drop(server, server.keys(), slots);
   }
 
   /**
@@ -205,75 +184,55 @@ public final class SlotExport {
   }
 
   private void copy() throws IOException {
-    isTargetNew = !server.cluster().view().topology().hasSlots(to);
-    sendEvents();
-    server
-        .snapshots()
-        .writeSlots(
-            slots, () -> tail = server.replication().history().tail(), sender, () -> isAborted);
-    BacklogReader changes = tail;
-    assert changes != null;
-    state = State.CATCHING_UP;
-    SlotFilter filter = new SlotFilter(server.context(), slots, sender);
-    try {
-      catchUp(changes, filter);
+    try (SlotContents.Export events = server.streams().export(slots, sink(Kind.EVENTS));
+        KeyExport keys = server.keys().export(slots, sink(Kind.COMMANDS))) {
+      // Clients load no function libraries on a node without slots.
+      List<SlotContents.Export> exports =
+          server.cluster().view().topology().hasSlots(to)
+              ? List.of(events, keys)
+              : List.of(events, keys, keys::sendNewLibraries);
+      send(exports);
+      state = State.CATCHING_UP;
+      catchUp(exports);
       settleAndSave();
-      catchUp(changes, filter);
+      catchUp(exports);
       state = State.HANDING_OVER;
-      commit(changes, filter);
-    } finally {
-      filter.close();
+      commit(exports);
     }
   }
 
   /** Sends changes to the migrating slots until the target has almost caught up. */
-  private void catchUp(BacklogReader changes, SlotFilter filter) throws IOException {
+  private void catchUp(List<SlotContents.Export> exports) throws IOException {
     long began = server.context().clock().nanos();
     do {
-      send(changes, filter, changes.behind());
+      send(exports);
       if (server.context().clock().nanos() - began > CATCH_UP_NANOS_MAX) {
         throw new IOException("the slots change faster than the other node can follow");
       }
-    } while (changes.behind() > CLOSE_BYTES);
+    } while (exports.stream().anyMatch(SlotContents.Export::isBehind));
   }
 
-  /**
-   * Reads the given number of bytes from the replication stream, and sends the changes that affect
-   * the slots.
-   */
-  private void send(BacklogReader changes, SlotFilter filter, long bytes) throws IOException {
-    for (long left = bytes; left > 0; ) {
-      if (isAborted) {
-        throw new IOException("aborted");
-      }
-      byte[] piece = changes.read();
-      if (piece == null) {
-        LockSupport.parkNanos(WAIT_NANOS); // the backlog is being read from disk
-      } else {
-        filter.take(piece);
-        left -= piece.length;
-      }
+  private static void send(List<SlotContents.Export> exports) throws IOException {
+    for (SlotContents.Export export : exports) {
+      export.send();
     }
-    if (isTargetNew && filter.takeNewLibraries()) {
-      server.snapshots().writeFunctions(sender);
-    }
-    sender.flush();
-    sendEvents();
   }
 
-  private void sendEvents() throws IOException {
-    eventPosition =
-        server
-            .streams()
-            .export(
-                slots,
-                eventPosition,
-                records -> {
-                  if (isAborted) {
-                    throw new IOException("aborted");
-                  }
-                  transfer(Kind.EVENTS, records);
-                });
+  private SlotContents.Sink sink(Kind kind) {
+    return new SlotContents.Sink() {
+      @Override
+      public void accept(byte[] data) throws IOException {
+        if (isAborted) {
+          throw new IOException("aborted");
+        }
+        transfer(kind, data);
+      }
+
+      @Override
+      public boolean isAborted() {
+        return isAborted;
+      }
+    };
   }
 
   // only the migration thread updates "sent"
@@ -289,7 +248,7 @@ public final class SlotExport {
    */
   private void settleAndSave() throws IOException {
     boolean isOnDisk = server.context().journal().log() != null || server.rdbSaver().hasFile();
-    if (isOnDisk && sent > 0) {
+    if (savesSnapshot && isOnDisk && sent > 0) {
       ask(new MigrationMessage(Kind.SETTLE, number, new byte[] {1}), SAVE_MILLIS);
       isUnsettled = false;
     }
@@ -308,7 +267,7 @@ public final class SlotExport {
     return state == State.HANDING_OVER ? TAKE_MILLIS : ANSWER_MILLIS;
   }
 
-  private void commit(BacklogReader changes, SlotFilter filter) throws IOException {
+  private void commit(List<SlotContents.Export> exports) throws IOException {
     TopologyChange change =
         new TopologyChange.CommitMigration(slots, server.cluster().id(), to, isPinned);
     long began = server.context().clock().nanos();
@@ -317,7 +276,7 @@ public final class SlotExport {
       if (!stores.equals(server.context().keyspace().stores().definitions())) {
         throw new IOException(STORES_CHANGED);
       }
-      send(changes, filter, changes.behind());
+      send(exports);
       if (isUnsettled) {
         settle(); // the final changes must be durable on the target too
       } else { // an empty chunk verifies that the target still has all migrated data
@@ -327,7 +286,6 @@ public final class SlotExport {
       if (refusal != null) {
         throw new IOException(refusal);
       }
-      server.context().keyspace().hide(slots, true);
       take();
     } finally {
       server.cluster().handover().end();
@@ -365,53 +323,6 @@ public final class SlotExport {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new IOException("interrupted", e);
-    }
-  }
-
-  /** An output that sends its bytes to the migration target in fixed-size chunks. */
-  private final class Sender implements Disk.Output {
-    private final byte[] buffer = new byte[CHUNK_BYTES];
-    private int used;
-
-    @Override
-    public void write(byte[] a, int off, int len, int kept) throws IOException {
-      for (int done = 0; done < kept; ) {
-        int n = Math.min(kept - done, CHUNK_BYTES - used);
-        System.arraycopy(a, off + done, buffer, used, n);
-        used += n;
-        done += n;
-        if (used == CHUNK_BYTES) {
-          flush();
-        }
-      }
-    }
-
-    void flush() throws IOException {
-      if (used > 0) {
-        byte[] body = Arrays.copyOf(buffer, used);
-        used = 0;
-        transfer(Kind.COMMANDS, body);
-      }
-    }
-
-    @Override
-    public void sync() throws IOException {
-      flush();
-    }
-
-    @Override
-    public void truncate(long size) {
-      throw new UnsupportedOperationException("what has been sent is gone");
-    }
-
-    @Override
-    public long size() {
-      return sent + used;
-    }
-
-    @Override
-    public void close() throws IOException {
-      flush();
     }
   }
 }

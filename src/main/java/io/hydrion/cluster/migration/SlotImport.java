@@ -66,7 +66,9 @@ final class SlotImport {
   private boolean isOver;
   private volatile boolean hasEnded;
 
-  /** Creates the slot import, whose first step is to remove any keys left by an earlier attempt. */
+  /**
+   * Creates the slot import, whose first step is to drop whatever is left of an earlier attempt.
+   */
   SlotImport(MigrationContext server, long number, String from, BitSet slots) {
     this.server = server;
     this.number = number;
@@ -92,7 +94,6 @@ final class SlotImport {
               made.setDaemon(true);
               return made;
             });
-    server.context().keyspace().hide(slots, true);
     server.expiry().suspend(); // the migration source decides when keys expire
   }
 
@@ -154,16 +155,7 @@ final class SlotImport {
         }
       }
       case DROP -> end(false);
-      case CEDE,
-          SUCCEED,
-          LEARN,
-          STREAM,
-          STORES,
-          KEYS_LEFT,
-          PROBE,
-          RUNNING,
-          STREAMS_LEFT,
-          STALE_KEYS ->
+      case CEDE, SUCCEED, LEARN, STREAM, STORES, PROBE, RUNNING ->
           throw new IOException("not a slot migration message");
     }
   }
@@ -263,10 +255,9 @@ final class SlotImport {
     try {
       if (!worked) {
         Node source = server.cluster().view().topology().node(from);
-        OrphanKeyCleaner.abandon(server, slots, hasBegun && source != null && !source.hasFailed());
+        Leftovers.abandon(server, slots, hasBegun && source != null && !source.hasFailed());
       }
     } finally {
-      server.context().keyspace().hide(slots, false);
       server.expiry().resume();
       applier.close();
       worker.retire();
@@ -281,10 +272,11 @@ final class SlotImport {
     if (error != null || !cluster.owns(from, slots)) {
       throw new IOException(error == null ? "the slots belong to another node" : error);
     }
-    OrphanKeyCleaner.quarantine(server, slots);
-    SlotRemoval removal = new SlotRemoval(server.context(), server.executor());
-    removal.removeAll(slots, slot -> true);
-    removal.close();
+    Leftovers.quarantine(server, slots);
+    for (SlotContents contents : server.contents()) {
+      contents.drop(slots, slot -> true);
+    }
+    server.context().keyspace().markComplete(slots);
     server.replication().setCopied(slots, false);
     hasBegun = true;
   }

@@ -1,5 +1,6 @@
 package io.hydrion.cluster.migration;
 
+import static io.hydrion.config.Directives.CLUSTER_ALLOW_REPLICA_MIGRATION;
 import static io.hydrion.config.Directives.CLUSTER_LEAVE_ON_STOP;
 import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
 import static io.hydrion.config.Directives.CLUSTER_REBALANCE;
@@ -19,7 +20,6 @@ import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.session.Session;
 import io.hydrion.memory.NoMemoryException;
-import io.hydrion.store.Keyspace;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.OsErrors;
@@ -71,6 +71,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
 
   private static final long LEAVE_MILLIS_MAX = 600_000;
   private static final String TOO_LATE = "no other node has taken them in time";
+  private static final String CLOSED = "ERR The server is shutting down";
   private static final long WAIT_NANOS = 20_000_000;
 
   /** How long another node has to answer a question about stores. */
@@ -101,6 +102,15 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   private record Failure(
       Placement.Transfer move, boolean wasRequested, String reason, long atMillis) {}
 
+  /**
+   * A migration that an operator has asked for.
+   *
+   * @param savesSnapshot as in {@link SlotExport}
+   * @param error completes at its end, with an error reply or null
+   */
+  private record Requested(
+      Placement.Transfer move, boolean savesSnapshot, CompletableFuture<@Nullable String> error) {}
+
   private final MigrationContext server;
   private final NodeProblems problems;
   private final Switchover switchover;
@@ -111,7 +121,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   private final AtomicLong failed = new AtomicLong();
 
   /** The queue of slot migrations that an operator has requested. */
-  private final Queue<Placement.Transfer> requested = new ArrayDeque<>();
+  private final Queue<Requested> requested = new ArrayDeque<>();
 
   private final AtomicInteger failuresInARow = new AtomicInteger();
   private volatile @Nullable Failure lastFailure;
@@ -123,10 +133,13 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   private @Nullable Thread thread;
   private boolean isClosed;
 
-  /** The slots whose orphaned keys {@link OrphanKeyCleaner} is currently deleting. */
+  /** The slots that {@link #sweep} is working on. */
   private BitSet sweeping = new BitSet();
 
   private volatile boolean isLeaving;
+
+  /** The slot if {@link #move} has left this node without any, and otherwise -1. */
+  private final AtomicInteger lastSlot = new AtomicInteger(-1);
 
   /**
    * The clients that have paused slot migrations, each with the time when it did so. Guarded by
@@ -160,7 +173,6 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   public void start() {
     server.quorum().serve(cluster.id(), this);
     server.timers().every(CHECK_MILLIS, this::check);
-    server.timers().every(CHECK_MILLIS, problems::check);
     server.timers().every(CHECK_MILLIS, switchover::checkDisk);
   }
 
@@ -196,26 +208,6 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
         .sum();
   }
 
-  /** Whether this node is the source or the target of an atomic migration of a slot. */
-  public synchronized boolean isMigrating(int slot) {
-    SlotExport leaving = export;
-    return (leaving != null && leaving.slots().get(slot))
-        || imports.values().stream().anyMatch(each -> !each.hasEnded() && each.slots().get(slot));
-  }
-
-  /**
-   * Returns an error reply if the slot cannot be migrated key by key, or null if it can. Blocks.
-   */
-  public @Nullable String refuseMoveByKeys(int slot) {
-    try {
-      return server.streams().hasAny(slot)
-          ? "ERR Slot " + slot + " has event streams, use CLUSTER MIGRATESLOTS"
-          : null;
-    } catch (IOException e) {
-      return "IOERR " + e.getMessage();
-    }
-  }
-
   /**
    * Drops the leftover copies of event streams whose slots belong to other nodes. Blocks.
    *
@@ -225,19 +217,21 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     Topology topology = cluster.view().topology();
     Node self = cluster.view().self();
     String primary = self == null || self.primary() == null ? cluster.id() : self.primary();
-    if (topology.copies(primary).stale().stream().anyMatch(this::hasKeys)) {
+    if (!server.keys().occupied(topology.copies(primary).stale()).isEmpty()) {
       throw new IOException("the keys of moved slots are still being removed; try again");
     }
     // Refuse to purge during an outgoing slot migration, which still needs the replication backlog.
     if (export != null) {
       throw new IOException("slots are leaving; try again");
     }
-    BitSet slots = new BitSet();
-    for (int slot : server.streams().slots().stream().toArray()) {
-      slots.set(slot, isElsewhere(topology, primary, slot));
+    BitSet slots = topology.slots(primary);
+    slots.flip(0, Slots.COUNT);
+    slots = server.streams().occupied(slots);
+    for (int slot : slots.stream().toArray()) {
+
       // Refuse to drop the event streams of a slot without an owner, because this node may have the
       // only copy.
-      if (!slots.get(slot) && topology.owner(slot) == null) {
+      if (!isElsewhere(topology, primary, slot)) {
         throw new IOException("slot " + slot + " has event streams here, and no owner");
       }
     }
@@ -267,10 +261,6 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
             });
   }
 
-  private boolean hasKeys(int slot) {
-    return server.context().keyspace().slotSize(slot) > 0;
-  }
-
   /**
    * Whether another primary owns the slot, or has owned it more recently than the given primary.
    */
@@ -280,55 +270,14 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   /**
-   * Returns an error reply if the slot cannot be reassigned yet because its owner may still have
-   * keys in it, otherwise null. Blocks.
+   * Takes slots that no running node owns, unless this node would show outdated keys then. Blocks.
+   *
+   * @return the error reply; null on success
    */
-  public @Nullable String refuseToLeaveKeys(Node owner, int slot) {
-    byte[] question = new MigrationMessage(Kind.KEYS_LEFT, slot, Bytes.EMPTY).toBytes();
-    try {
-      byte[] database = server.quorum().ask(owner.id(), question, STORES_MILLIS).join();
-      return database.length == 0
-          ? null
-          : "ERR %s still has keys of hash slot %s in database %s: SELECT that there, and MIGRATE them"
-              .formatted(owner.info().address(), slot, Bytes.string(database));
-    } catch (CompletionException e) {
-      return "ERR "
-          + owner.info().address()
-          + " does not tell whether it still has keys of hash slot "
-          + slot;
-    }
-  }
-
-  /**
-   * Returns an error reply if a node would show outdated keys when it got these slots without an
-   * atomic migration, otherwise null. A node that does not answer is not refused. Blocks.
-   */
-  public @Nullable String refuseStaleKeys(String node, BitSet slots) {
-    byte[] question = MigrationMessage.of(Kind.STALE_KEYS, cluster.id(), slots).toBytes();
-    boolean hasStaleKeys =
-        node.equals(cluster.id())
-            ? OrphanKeyCleaner.delays(server, slots)
-            : server
-                .quorum()
-                .ask(node, question, STORES_MILLIS)
-                .handle((answer, failure) -> failure == null && answer.length > 0)
-                .join();
-    return hasStaleKeys ? "TRYAGAIN The target node is still removing outdated keys" : null;
-  }
-
-  /** As {@link #refuseMoveByKeys}, but asks the slot's owner, which may be another node. */
-  public @Nullable String refuseToLeaveStreams(Node owner, int slot) {
-    if (cluster.view().isSelf(owner)) {
-      return refuseMoveByKeys(slot);
-    }
-    byte[] question = new MigrationMessage(Kind.STREAMS_LEFT, slot, Bytes.EMPTY).toBytes();
-    try {
-      byte[] error = server.quorum().ask(owner.id(), question, STORES_MILLIS).join();
-      return error.length == 0 ? null : Printable.line(Bytes.string(error));
-    } catch (CompletionException e) {
-      return "ERR %s does not tell whether it has event streams in hash slot %s"
-          .formatted(owner.info().address(), slot);
-    }
+  public @Nullable String claim(BitSet slots) {
+    return Leftovers.delays(server, slots)
+        ? "TRYAGAIN The target node is still removing outdated keys"
+        : cluster.change(new TopologyChange.Assign(slots, cluster.id(), true));
   }
 
   /**
@@ -444,18 +393,6 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
             .thenApplyAsync(
                 done -> storesRevision(),
                 task -> Thread.ofPlatform().daemon().name("hydrion-stores").start(task));
-      } else if (message.kind() == Kind.KEYS_LEFT) {
-        return CompletableFuture.completedFuture(
-            keysLeft(Math.clamp(message.move(), 0, Slots.COUNT - 1)));
-      } else if (message.kind() == Kind.STREAMS_LEFT) {
-        int slot = Math.clamp(message.move(), 0, Slots.COUNT - 1);
-        return CompletableFuture.supplyAsync(
-            () -> Bytes.of(Objects.requireNonNullElse(refuseMoveByKeys(slot), "")),
-            Thread::startVirtualThread);
-      } else if (message.kind() == Kind.STALE_KEYS) {
-        BitSet slots = message.slots();
-        return CompletableFuture.completedFuture(
-            OrphanKeyCleaner.delays(server, slots) ? new byte[] {1} : Bytes.EMPTY);
       } else if (message.kind() == Kind.RUNNING) {
         SlotExport leaving = export;
         boolean isRunning = leaving != null && leaving.number() == message.move();
@@ -473,16 +410,6 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     } catch (IOException e) {
       throw new CompletionException(e);
     }
-  }
-
-  private byte[] keysLeft(int slot) {
-    Keyspace keyspace = server.context().keyspace();
-    for (int database = 1; database < keyspace.databases(); database++) {
-      if (keyspace.slotSize(database, slot) > 0) {
-        return Bytes.of(Integer.toString(database));
-      }
-    }
-    return Bytes.EMPTY;
   }
 
   /** Whether this node is the primary of any slot. */
@@ -512,7 +439,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     SlotExport leaving = export;
     if ((leaving != null && leaving.slots().intersects(slots))
         || sweeping.intersects(slots)
-        || OrphanKeyCleaner.delays(server, new BitSet())
+        || Leftovers.delays(server, new BitSet())
         || imports.size() >= ARRIVALS_MAX
         || imports.values().stream().anyMatch(other -> other.slots().intersects(slots))) {
       throw new IOException(BUSY);
@@ -554,7 +481,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     }
   }
 
-  /** Deletes the keys that a crash or a failover in the middle of a move has left here. */
+  /** Disposes of what this node has of the slots of others, unless a move is using it. */
   private synchronized void sweep() {
     Node self = cluster.view().self();
     if (isClosed
@@ -565,7 +492,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
         || !cluster.hasLease()) {
       return;
     }
-    BitSet slots = OrphanKeyCleaner.find(server);
+    BitSet split = SplitSlots.find(cluster);
+    BitSet slots = split.isEmpty() ? Leftovers.find(server) : split;
     imports.values().forEach(slotImport -> slots.andNot(slotImport.slots()));
     SlotExport leaving = export;
     if (leaving != null) {
@@ -579,7 +507,11 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
           .start(
               () -> {
                 try {
-                  OrphanKeyCleaner.abandon(server, slots, false);
+                  if (split.isEmpty()) {
+                    Leftovers.abandon(server, slots, false);
+                  } else {
+                    SplitSlots.reunite(server, slots);
+                  }
                 } finally {
                   synchronized (this) {
                     sweeping = new BitSet();
@@ -653,21 +585,66 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
    *
    * @return the error reply; null if the migration was queued
    */
-  public synchronized @Nullable String request(BitSet slots, String to) {
+  public @Nullable String request(BitSet slots, String to) {
+    return enqueue(
+        new Requested(new Placement.Transfer(slots, to), true, new CompletableFuture<>()));
+  }
+
+  /**
+   * Moves a slot like {@link #request}, and waits for the outcome. The target saves no RDB snapshot
+   * for it, because tools move thousands of slots one at a time.
+   *
+   * @return the error reply; null on success
+   */
+  public @Nullable String move(int slot, String to) {
+    Placement.Transfer move = new Placement.Transfer(Slots.only(slot), to);
+    Requested wanted = new Requested(move, false, new CompletableFuture<>());
+    String error = enqueue(wanted);
+    error = error == null ? wanted.error.join() : error;
+    if (!cluster.owns(to, move.slots())) {
+      return error;
+    }
+    lastSlot.set(hasSlots() ? -1 : slot);
+    return null; // also if an earlier request has moved it
+  }
+
+  /**
+   * As in Redis, makes this node and its replicas follow a slot's owner if {@link #move} has given
+   * that slot away as the last one. Blocks.
+   *
+   * @return the error reply; null on success, or if there is nothing to do
+   */
+  public @Nullable String followLastSlot(int slot) {
+    Topology topology = cluster.view().topology();
+    Node owner = topology.owner(slot);
+    if (!lastSlot.compareAndSet(slot, -1)
+        || owner == null
+        || hasSlots()
+        || server.context().keyspace().size() > 0
+        || !settings.get(CLUSTER_ALLOW_REPLICA_MIGRATION)) {
+      return null;
+    }
+    for (Node replica : topology.replicas(cluster.id())) {
+      cluster.change(new TopologyChange.Replicate(replica.id(), owner.id()));
+    }
+    return cluster.change(new TopologyChange.Replicate(cluster.id(), owner.id()));
+  }
+
+  private synchronized @Nullable String enqueue(Requested wanted) {
+    String to = wanted.move.to();
     Node target = cluster.view().topology().node(to);
     if (target == null || !target.isPrimary()) {
       return "ERR " + to + " is no primary";
-    } else if (!cluster.owns(cluster.id(), slots)) {
+    } else if (isClosed) {
+      return CLOSED;
+    } else if (!cluster.owns(cluster.id(), wanted.move.slots())) {
       return "ERR Some of the slots do not belong to this node";
     } else if (to.equals(cluster.id()) || requested.size() >= REQUESTED_MAX) {
       return "ERR " + (to.equals(cluster.id()) ? "This node has them" : "Too many moves");
     }
-    String error = cluster.view().topology().refuseIfOpen(slots);
-    if (error == null) {
-      requested.add(new Placement.Transfer(slots, to));
-      begin();
-    }
-    return error;
+    requested.add(wanted);
+    begin();
+    return null;
   }
 
   private synchronized void begin() {
@@ -681,18 +658,23 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
 
   private void migrateAway() {
     while (true) {
-      Placement.Transfer wanted;
+      Requested wanted;
       Placement.Transfer next;
       synchronized (this) {
         boolean isStopped = isClosed || isPaused();
         wanted = isStopped ? null : requested.poll();
-        next = wanted == null && !isStopped ? plan() : wanted;
+        next = wanted != null ? wanted.move : isStopped ? null : plan();
         if (next == null) {
           thread = null;
           return;
         }
       }
-      if (!run(next, wanted != null)) {
+      String failure = run(next, wanted);
+      if (wanted != null) {
+        wanted.error.complete(
+            failure == null ? null : "ERR The move has failed: " + Printable.line(failure));
+      }
+      if (failure != null) {
         synchronized (this) {
           notBeforeMillis = now() + RETRY_MILLIS;
         }
@@ -700,24 +682,27 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     }
   }
 
-  /** Runs one slot migration. Returns false if it failed and the slots are still here. */
-  private boolean run(Placement.Transfer move, boolean isPinned) {
+  /** Runs one slot migration. Returns null, or why it has failed. */
+  private @Nullable String run(Placement.Transfer move, @Nullable Requested wanted) {
+    if (cluster.owns(move.to(), move.slots())) {
+      return null; // it was requested twice
+    }
     long until = now() + BEGIN_MILLIS_MAX;
     try {
-      while (!tryExport(move, isPinned, until)) {
+      while (!tryExport(move, wanted, until)) {
         server.context().clock().park(BUSY_NANOS);
       }
       done.incrementAndGet();
       failuresInARow.set(0);
       Failure last = lastFailure;
       lastFailure = last != null && !last.move.slots().intersects(move.slots()) ? last : null;
-      return true;
+      return null;
     } catch (IOException | RuntimeException | AssertionError e) {
-      lastFailure = new Failure(move, isPinned, OsErrors.reason(e), now());
+      lastFailure = new Failure(move, wanted != null, OsErrors.reason(e), now());
       failed.incrementAndGet();
       failuresInARow.incrementAndGet();
       LOG.warn("{} slots stay here: {}", move.slots().cardinality(), e.toString());
-      return false;
+      return OsErrors.reason(e);
     } finally {
       endedMillis = now();
       export = null;
@@ -728,10 +713,17 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
    * Attempts a slot migration. Returns false if the target is not ready yet and there is still time
    * to retry.
    */
-  private boolean tryExport(Placement.Transfer move, boolean isPinned, long untilMillis)
+  private boolean tryExport(Placement.Transfer move, @Nullable Requested wanted, long untilMillis)
       throws IOException {
     long number = server.context().random().nextLong();
-    SlotExport next = new SlotExport(server, number, move.slots(), move.to(), isPinned);
+    SlotExport next =
+        new SlotExport(
+            server,
+            number,
+            move.slots(),
+            move.to(),
+            wanted != null,
+            wanted == null || wanted.savesSnapshot);
     export = next;
     try {
       next.run(done.get() == 0);
@@ -909,6 +901,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   public void close() {
     synchronized (this) {
       isClosed = true;
+      requested.forEach(wanted -> wanted.error.complete(CLOSED));
     }
     SlotExport leaving = export;
     if (leaving != null) {

@@ -8,7 +8,6 @@ import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.DatabaseSpec;
 import io.hydrion.store.NamedStore;
 import io.hydrion.store.Stores;
-import java.util.function.IntConsumer;
 
 /** Finds the databases that a command names, which affect where the command can run. */
 public final class DatabaseArguments {
@@ -18,17 +17,6 @@ public final class DatabaseArguments {
   public static final int UNKNOWN = -1;
 
   private DatabaseArguments() {}
-
-  /** Passes on the databases that SELECT, MOVE and COPY name, in a command or its transaction. */
-  public static void forEachNamed(Request request, StoreCatalog catalog, IntConsumer to) {
-    request.forEachCommand(
-        command -> {
-          int i = databaseArgument(command);
-          if (i > 0) {
-            to.accept(databaseAt(command, i, catalog));
-          }
-        });
-  }
 
   /**
    * Returns the index of the argument that names a database to select or to put keys in, or 0 if

@@ -7,9 +7,8 @@ import io.hydrion.cluster.topology.Topology;
 import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.ClusterState;
+import io.hydrion.execution.session.InterruptedRead;
 import io.hydrion.execution.session.Session;
-import io.hydrion.memory.Copies;
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.Replies;
@@ -70,7 +69,6 @@ public final class Forwarder implements ClusterState.Forwarding {
   /** The estimated memory overhead of a forwarded call, excluding its command bytes. */
   private static final int CALL_BYTES = 256;
 
-  private static final byte[] ASKING = RespWriter.command("ASKING");
   private static final byte[] UNWATCH = RespWriter.command("UNWATCH");
   private static final byte[] UNBLOCKED = Bytes.of(":1\r\n");
   static final byte[] NO_MEMORY = Bytes.of("-" + Errors.OUT_OF_MEMORY + "\r\n");
@@ -117,8 +115,8 @@ public final class Forwarder implements ClusterState.Forwarding {
       OwnedBytes commands,
       int count,
       Consumer<OwnedBytes> then) {
-    Call by(ForwardedClient other) {
-      return new Call(other, kind, slot, node, isRepeatable, commands, count, then);
+    Call with(ForwardedClient otherCaller, OwnedBytes otherCommands) {
+      return new Call(otherCaller, kind, slot, node, isRepeatable, otherCommands, count, then);
     }
 
     long bytes() {
@@ -150,7 +148,6 @@ public final class Forwarder implements ClusterState.Forwarding {
     final long order;
 
     Call call;
-    boolean asks;
 
     /** The ID of the node that the call was last routed to. */
     String node = "";
@@ -164,10 +161,9 @@ public final class Forwarder implements ClusterState.Forwarding {
      */
     int brokenLinks;
 
-    Pending(long order, Call call, boolean asks) {
+    Pending(long order, Call call) {
       this.order = order;
       this.call = call;
-      this.asks = asks;
     }
   }
 
@@ -337,20 +333,16 @@ public final class Forwarder implements ClusterState.Forwarding {
 
   // ---- sending
 
-  /**
-   * Sends a call to the owner of its slot, follows redirections, and waits for a failover.
-   *
-   * @param asks whether to start with the node that imports the slot
-   */
-  void send(Call call, Topology topology, boolean asks) {
-    send(List.of(call), topology, asks);
+  /** Sends a call to the owner of its slot, follows redirections, and waits for a failover. */
+  void send(Call call, Topology topology) {
+    send(List.of(call), topology);
   }
 
   /**
    * Forwards the parts of a command that was split across nodes or slots. They may run in any
    * order.
    */
-  void send(List<Call> parts, Topology topology, boolean asks) {
+  void send(List<Call> parts, Topology topology) {
     for (Call call : parts) {
       hold(call.bytes());
     }
@@ -360,39 +352,34 @@ public final class Forwarder implements ClusterState.Forwarding {
       // Earlier commands are now being retried, so queue these behind them to preserve the client's
       // command order.
       if (isRetrying) {
-        parts.forEach(call -> retries.add(new Pending(order, call, asks)));
+        parts.forEach(call -> retries.add(new Pending(order, call)));
         return;
       }
       epoch = topology.epoch();
       inFlight += parts.size();
     }
     for (Call call : parts) {
-      transmit(new Pending(order, call, asks), topology);
+      transmit(new Pending(order, call), topology);
     }
   }
 
   private void transmit(Pending pending, Topology topology) {
     Call call = pending.call;
-    Node target = pending.asks ? topology.target(call.slot) : null;
-    Node to = target == null ? call.destination(topology) : target;
+    Node to = call.destination(topology);
     pending.node = to == null ? "" : to.id();
     if (to == null || to.hasFailed()) { // a failed node may accept a connection but never answer
       take(pending, NOT_SENT);
       return;
     }
-    OwnedBytes commands;
-    try {
-      commands =
-          target == null ? call.commands : Copies.make(call.bytes(), () -> asking(call.commands));
-    } catch (NoMemoryException e) {
-      take(pending, OwnedBytes.wrap(NO_MEMORY));
-      return;
-    }
-    int count = target == null ? call.count : call.count + 1;
     if (call.kind.isPooled()) {
       transport
           .pooled(call.caller, to, call.kind == Kind.FAST)
-          .send(call.caller, topology.epoch(), commands, count, reply -> take(pending, reply));
+          .send(
+              call.caller,
+              topology.epoch(),
+              call.commands,
+              call.count,
+              reply -> take(pending, reply));
       if (isClosed) {
         close();
       }
@@ -411,9 +398,11 @@ public final class Forwarder implements ClusterState.Forwarding {
     link.send(
         call.caller,
         topology.epoch(),
-        commands,
-        count,
-        reply -> {
+        call.commands,
+        call.count,
+        received -> {
+          OwnedBytes reply =
+              call.kind == Kind.BLOCKING ? keepResolved(pending, received) : received;
           if (call.kind == Kind.WATCH && reply != null && reply.array()[0] == '+') {
             watched(new Watch(link, call.slot));
           }
@@ -422,7 +411,7 @@ public final class Forwarder implements ClusterState.Forwarding {
             blocked = null;
           }
           if (reply != null && hasCode(reply, "UNBLOCKED") && takeOwnUnblock()) {
-            pending.call = call.by(ForwardedClient.of(session));
+            pending.call = pending.call.with(ForwardedClient.of(session), pending.call.commands);
             transmit(pending, topology);
           } else {
             take(pending, reply);
@@ -431,10 +420,20 @@ public final class Forwarder implements ClusterState.Forwarding {
     tellDeparture();
   }
 
-  private static OwnedBytes asking(OwnedBytes commands) {
-    byte[] both = Arrays.copyOf(ASKING, ASKING.length + commands.length());
-    System.arraycopy(commands.array(), 0, both, ASKING.length, commands.length());
-    return OwnedBytes.wrap(both);
+  /**
+   * Makes a call continue as the {@link InterruptedRead} that a reply contains, if any, and returns
+   * the reply without it.
+   */
+  private @Nullable OwnedBytes keepResolved(Pending pending, @Nullable OwnedBytes reply) {
+    InterruptedRead read = reply == null ? null : InterruptedRead.parse(errorOf(reply));
+    if (read == null) {
+      return reply;
+    }
+    Call sentCall = pending.call;
+    pending.call = sentCall.with(sentCall.caller, read.command());
+    hold(pending.call.bytes());
+    release(sentCall.bytes());
+    return OwnedBytes.wrap(Bytes.of("-" + read.error() + "\r\n"));
   }
 
   private static boolean hasCode(OwnedBytes reply, String code) {
@@ -469,7 +468,6 @@ public final class Forwarder implements ClusterState.Forwarding {
     synchronized (this) {
       isFinal = !isHeld && (!Proxy.isRedirection(error) || attempts >= ATTEMPTS_MAX);
       if (!isFinal) {
-        pending.asks = error.startsWith("ASK ");
         pending.refusal = isHeld ? reply : null;
         retries.add(pending);
         isRetrying = true;
@@ -580,6 +578,7 @@ public final class Forwarder implements ClusterState.Forwarding {
           waits.remove(link);
           answer.accept(reply);
         });
+    tellDeparture();
   }
 
   // ---- watched keys

@@ -1,12 +1,10 @@
 package io.hydrion.cluster.proxy;
 
 import io.hydrion.cluster.topology.Node;
-import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.tracking.Cause;
 import io.hydrion.execution.tracking.Tracking;
-import java.util.BitSet;
 import java.util.function.Supplier;
 
 /**
@@ -35,23 +33,12 @@ record InvalidationRelay(Tracking tracking, Supplier<TopologyView> view) impleme
   }
 
   /**
-   * After messages from a node were lost, invalidates cached keys in all slots that the node owns
-   * or is importing.
+   * After messages from a node were lost, invalidates cached keys in all slots that the node owns.
    */
   @Override
   public void missed(Node from) {
-    if (!isWanted()) {
-      return;
-    }
-    Topology topology = view.get().topology();
-    for (Node node : topology.nodes()) {
-      if (node.id().equals(from.id())) {
-        BitSet slots = topology.slots(node.id());
-        topology.moves().keySet().stream()
-            .filter(slot -> node.equals(topology.target(slot)))
-            .forEach(slots::set);
-        tracking.invalidateSlots(slots, Cause.Kind.REMOTE);
-      }
+    if (isWanted()) {
+      tracking.invalidateSlots(view.get().topology().slots(from.id()), Cause.Kind.REMOTE);
     }
   }
 }

@@ -14,6 +14,8 @@ import io.hydrion.execution.session.BlockedClient;
 import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.ClientWait;
+import io.hydrion.execution.session.ClusterState;
+import io.hydrion.execution.session.NoOutput;
 import io.hydrion.execution.session.QueuedCommand;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.Transaction;
@@ -134,9 +136,7 @@ public final class Proxy {
   }
 
   public static boolean isRedirection(String refusal) {
-    return refusal.startsWith("MOVED ")
-        || refusal.startsWith("ASK ")
-        || refusal.startsWith("TRYAGAIN ");
+    return refusal.startsWith("MOVED ") || refusal.startsWith("TRYAGAIN ");
   }
 
   /** Returns a proxy client's {@link Forwarder}, creating it on first use. */
@@ -164,6 +164,21 @@ public final class Proxy {
       forwarder.ask(caller, node, false, command, reply::complete);
       return reply;
     };
+  }
+
+  /** Runs a command of this node's own in a database of another node, and yields its reply. */
+  public CompletableFuture<byte[]> send(Node node, int database, byte[] command) {
+    if (transport == null) {
+      return CompletableFuture.completedFuture(DOWN);
+    }
+    CompletableFuture<byte[]> reply = new CompletableFuture<>();
+    ForwardedClient self =
+        new ForwardedClient(
+            new NoOutput(), false, "", null, ClusterState.Acks.DEFAULT, database, false, 0);
+    transport
+        .pooled(self, node, false)
+        .send(self, 0, command, 1, answer -> reply.complete(answer == null ? DOWN : answer));
+    return reply;
   }
 
   /**
@@ -267,7 +282,7 @@ public final class Proxy {
       forwarder.recordWrite();
     }
     if (!isCrossing && !isWatched) {
-      forward(request, forwarder, refusal.startsWith("ASK "));
+      forward(request, forwarder);
     } else if (!forwarder.isIdle()) {
       forwarder.postpone();
     } else if (isWatched) {
@@ -291,7 +306,7 @@ public final class Proxy {
     return !hasLease.getAsBoolean() && !quorum.isInGracePeriod() && !quorum.isStartingOrStopping();
   }
 
-  private void forward(Request request, Forwarder forwarder, boolean asks) {
+  private void forward(Request request, Forwarder forwarder) {
     TopologyView view = currentView.get();
     Topology topology = view.topology();
     int[] found = {0};
@@ -299,9 +314,8 @@ public final class Proxy {
     int slot = found[0];
     Kind kind = kind(request);
     // Wait for all earlier replies if the client's other commands on this slot may take a different
-    // route: on a dedicated connection, during a migration, or when the slot is local.
-    boolean isAlone =
-        !kind.isPooled() || topology.target(slot) != null || view.isSelf(topology.owner(slot));
+    // route: on a dedicated connection, or when the slot is local.
+    boolean isAlone = !kind.isPooled() || view.isSelf(topology.owner(slot));
     if (isAlone ? !forwarder.isIdle() : forwarder.isFull() || !forwarder.keepsOrder(topology)) {
       forwarder.postpone();
     } else if (kind == Kind.WATCH
@@ -316,7 +330,7 @@ public final class Proxy {
         delivery(request, isAlone).accept(OwnedBytes.wrap(Forwarder.NO_MEMORY));
         return;
       }
-      forwarder.send(call, topology, asks);
+      forwarder.send(call, topology);
     }
   }
 
@@ -370,11 +384,7 @@ public final class Proxy {
     int selected = selectedAfter(request);
     boolean isRepeatable = isRepeatable(request);
     if (selected == DatabaseArguments.UNKNOWN) {
-      // Only the other node knows whether the command has blocked, and so what a departure means.
-      Consumer<OwnedBytes> then =
-          kind == Kind.BLOCKING
-              ? session.suspend(ClientWait.Reason.FORWARDED, forwarder(session)::abandon)::finish
-              : delivery(request, suspends);
+      Consumer<OwnedBytes> then = delivery(request, suspends);
       return new Call(
           ForwardedClient.of(session), kind, slot, null, isRepeatable, bytes, count, then);
     }
@@ -507,16 +517,9 @@ public final class Proxy {
     if (transaction != null) {
       out.array(1);
       out.bulk("MULTI");
-      transaction.commands().forEach(command -> write(command, out));
+      transaction.commands().forEach(command -> command.writeTo(out));
     }
     request.writeTo(out);
-  }
-
-  private static void write(QueuedCommand command, RespWriter out) {
-    out.array(command.offsets().length);
-    for (int i = 0; i < command.offsets().length; i++) {
-      out.bulk(command.bytes(), command.offsets()[i], command.lengths()[i]);
-    }
   }
 
   /** Moves a blocked client's wait to the node that now has the slot, or will serve it. */
@@ -524,18 +527,18 @@ public final class Proxy {
     Session session = waiter.session;
     QueuedCommand command = waiter.command;
     Forwarder forwarder = forwarder(session);
-    waiter.wait.continueAs(ClientWait.Reason.BLOCKED, forwarder::abandon);
+    waiter.wait.continueAs(ClientWait.Reason.FORWARDED, forwarder::abandon);
     Consumer<OwnedBytes> then = waiter.wait::finish;
     Call call;
     try {
-      OwnedBytes bytes = RespWriter.pooled(command.memory(), out -> write(command, out));
+      OwnedBytes bytes = RespWriter.pooled(command.memory(), command::writeTo);
       call =
           new Call(ForwardedClient.of(session), Kind.BLOCKING, slot, null, false, bytes, 1, then);
     } catch (ReplyTooLargeException e) {
       then.accept(OwnedBytes.wrap(Forwarder.NO_MEMORY));
       return;
     }
-    forwarder.send(call, currentView.get().topology(), false);
+    forwarder.send(call, currentView.get().topology());
   }
 
   /**
@@ -549,9 +552,10 @@ public final class Proxy {
     if (place != null) {
       return place::fill;
     }
-    return request.hasFlag(CommandFlags.BLOCKING)
-        ? session.suspend(ClientWait.Reason.BLOCKED, forwarder(session)::abandon)::finish
-        : session.suspend(ClientWait.Reason.FORWARDED, NOTHING_TO_CANCEL)::finish;
+    // Only the other node knows whether a command has blocked, and so what a departure means.
+    Runnable cancel =
+        request.hasFlag(CommandFlags.BLOCKING) ? forwarder(session)::abandon : NOTHING_TO_CANCEL;
+    return session.suspend(ClientWait.Reason.FORWARDED, cancel)::finish;
   }
 
   /** Sends a command of a client to all other nodes without waiting. */

@@ -19,22 +19,18 @@ import io.hydrion.protocol.spec.ScatterPolicy.Merge;
 import io.hydrion.protocol.spec.ScatterPolicy.Target;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
-import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Collections;
 import java.util.Comparator;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Runs commands that span several nodes: each node does its part, and the replies are merged. */
@@ -65,9 +61,6 @@ public final class ScatterGather {
    * Positions within a slot differ between nodes, so they are valid only in the topology epoch that
    * the mark stands for. The base is above all cursors of a single node. Any cursor fits into a
    * double, and it has at most 14 digits, which Lua prints exactly, unless a slot has millions of keys.
-   *
-   * A slot that moves key by key is scanned on its owner and then on its target, so that a key that
-   * moves meanwhile is found twice rather than missed. Positions on the target have another mark.
    */
   private static final long CURSOR_BASE = 1L << 43;
 
@@ -202,17 +195,13 @@ public final class ScatterGather {
       }
     }
     if (!calls.isEmpty()) {
-      forwarder.send(calls, topology, false);
+      forwarder.send(calls, topology);
     }
   }
 
   /**
    * A command on the keys of all nodes. A node runs it only under the sender's topology, so each
    * key has been covered once unless slots have moved by the end. It then runs again.
-   *
-   * <p>A key that MIGRATE moves meanwhile may reach its target after the command has run there, and
-   * before it runs on the owner. So flushes and lists go to the targets after the owners have
-   * replied.
    */
   private record Everywhere(
       Forwarder forwarder,
@@ -222,10 +211,7 @@ public final class ScatterGather {
       boolean isWrite,
       Consumer<OwnedBytes> then) {
     void run(Topology topology, int round) {
-      List<Node> nodes =
-          Stream.concat(topology.slotOwners().stream(), topology.importers().stream())
-              .distinct()
-              .toList();
+      List<Node> nodes = topology.slotOwners();
       Consumer<OwnedBytes> end =
           reply -> {
             Topology newest = forwarder.newest();
@@ -240,64 +226,6 @@ public final class ScatterGather {
               then.accept(OwnedBytes.wrap(Bytes.of("-" + SLOTS_MOVING + "\r\n")));
             }
           };
-      if (topology.importers().isEmpty()
-          || topology.slotOwners().isEmpty()
-          || !(isWrite || merge == Merge.CONCATENATE)) {
-        ask(nodes, topology, end);
-      } else {
-        ask(topology.slotOwners(), topology, ofOwners -> askTargets(topology, ofOwners, end));
-      }
-    }
-
-    private void askTargets(Topology topology, OwnedBytes ofOwners, Consumer<OwnedBytes> end) {
-      if (ofOwners.array()[0] == '-') {
-        end.accept(ofOwners);
-        return;
-      }
-      ask(
-          topology.importers(),
-          topology,
-          ofTargets -> {
-            OwnedBytes reply = ofTargets;
-            if (isWrite && Gathering.isRefusal(ofTargets)) {
-              reply = PARTLY_RUN;
-            } else if (!isWrite && ofTargets.array()[0] != '-') {
-              reply = withMovedKeys(topology, ofOwners, ofTargets);
-            }
-            ofOwners.release();
-            if (reply != ofTargets) {
-              ofTargets.release();
-            }
-            end.accept(reply);
-          });
-    }
-
-    /** Adds the keys of moving slots that only their targets have listed to the owners' keys. */
-    private static OwnedBytes withMovedKeys(
-        Topology topology, OwnedBytes ofOwners, OwnedBytes ofTargets) {
-      Set<ByteBuffer> listed = new HashSet<>();
-      movingKeys(topology, ofOwners).forEach(key -> listed.add(key.bytes()));
-      List<Range> ranges = new ArrayList<>();
-      ranges.add(new Range(ofOwners, afterLine(ofOwners, 0), ofOwners.length()));
-      movingKeys(topology, ofTargets).stream()
-          .filter(key -> listed.add(key.bytes()))
-          .forEach(ranges::add);
-      return join("*" + (number(ofOwners) + ranges.size() - 1), ranges);
-    }
-
-    private static List<Range> movingKeys(Topology topology, OwnedBytes reply) {
-      List<Range> keys = new ArrayList<>();
-      for (int at = afterLine(reply, 0), after; at < reply.length(); at = after) {
-        int name = afterLine(reply, at);
-        after = Replies.end(reply.array(), at, reply.length());
-        if (topology.target(Slots.of(reply.array(), name, after - 2 - name)) != null) {
-          keys.add(new Range(reply, at, after));
-        }
-      }
-      return keys;
-    }
-
-    private void ask(List<Node> nodes, Topology topology, Consumer<OwnedBytes> end) {
       Gathering gathering = new Gathering(forwarder, nodes.size(), new int[0], merge, isWrite, end);
       List<Call> calls = new ArrayList<>();
       for (Node node : nodes) {
@@ -305,7 +233,7 @@ public final class ScatterGather {
         calls.add(
             new Call(caller, Kind.LONG, 0, node, !isWrite, OwnedBytes.wrap(command), 1, part));
       }
-      forwarder.send(calls, topology, false);
+      forwarder.send(calls, topology);
     }
 
     /** Whether the nodes, or their successors after a failover, have kept their slots. */
@@ -316,7 +244,7 @@ public final class ScatterGather {
           return false;
         }
       }
-      return newest.moves().keySet().equals(old.moves().keySet());
+      return true;
     }
   }
 
@@ -428,12 +356,7 @@ public final class ScatterGather {
       then.accept(page(end % Slots.COUNT, 0, List.of()));
       return;
     }
-    Node target = topology.target(slot);
-    long targetMark = (topology.epoch() + MARKS / 2) % MARKS;
-    boolean isAtTarget = target != null && cursor >= CURSOR_BASE && markOf(cursor) == targetMark;
-    long mark = isAtTarget ? targetMark : topology.epoch() % MARKS;
-    long afterRange =
-        target == null || isAtTarget ? end % Slots.COUNT : clusterCursor(slot, targetMark);
+    long mark = topology.epoch() % MARKS;
     long own = nodeCursor(cursor, mark);
     byte[] command =
         command(
@@ -448,22 +371,13 @@ public final class ScatterGather {
             // page whose cursor makes the client scan this range again.
             then.accept(page(cursor == 0 ? CURSOR_BASE : cursor, 0, List.of()));
           } else {
-            then.accept(continued(reply, mark, end, afterRange));
+            then.accept(continued(reply, mark, end));
           }
         };
     ForwardedClient caller = ForwardedClient.of(request.session());
     forwarder.send(
-        new Call(
-            caller,
-            Kind.LONG,
-            slot,
-            isAtTarget ? target : null,
-            true,
-            OwnedBytes.wrap(command),
-            1,
-            answer),
-        topology,
-        false);
+        new Call(caller, Kind.LONG, slot, null, true, OwnedBytes.wrap(command), 1, answer),
+        topology);
   }
 
   /** Whether a command continues a SCAN that has gone over several nodes. */
@@ -490,24 +404,14 @@ public final class ScatterGather {
     return position * Slots.COUNT + slotOf(clusterCursor);
   }
 
-  private static long markOf(long clusterCursor) {
-    return (clusterCursor - CURSOR_BASE) / Slots.COUNT % MARKS;
-  }
-
   private static int slotOf(long cursor) {
     return (int) cursor & Slots.COUNT - 1;
   }
 
-  /**
-   * Returns the first slot after the given one that has a different owner. A slot that moves key by
-   * key is a range of its own.
-   */
+  /** Returns the first slot after the given one that has a different owner. */
   private static int endOfRange(Topology topology, int slot) {
     int end = slot + 1;
-    while (end < Slots.COUNT
-        && topology.owner(end) == topology.owner(slot)
-        && (topology.moves().isEmpty()
-            || (topology.target(slot) == null && topology.target(end) == null))) {
+    while (end < Slots.COUNT && topology.owner(end) == topology.owner(slot)) {
       end++;
     }
     return end;
@@ -516,10 +420,8 @@ public final class ScatterGather {
   /**
    * Rewrites a node's SCAN reply: substitutes the cluster-wide cursor, and keeps only keys in slots
    * below {@code endSlot}.
-   *
-   * @param afterRange the cursor to return once the node has reached that slot
    */
-  private static OwnedBytes continued(OwnedBytes reply, long mark, int endSlot, long afterRange) {
+  private static OwnedBytes continued(OwnedBytes reply, long mark, int endSlot) {
     int digits = afterLine(reply, afterLine(reply, 0));
     int list = afterLine(reply, digits);
     long next = Bytes.parseLong(reply.array(), digits, list - 2 - digits);
@@ -535,7 +437,8 @@ public final class ScatterGather {
         count++;
       }
     }
-    long cursor = next != 0 && slotOf(next) < endSlot ? clusterCursor(next, mark) : afterRange;
+    long cursor =
+        next != 0 && slotOf(next) < endSlot ? clusterCursor(next, mark) : endSlot % Slots.COUNT;
     return page(cursor, count, List.of(new Range(reply, first, end)));
   }
 
@@ -656,11 +559,7 @@ public final class ScatterGather {
     return new OwnedBytes(all, (int) length, true);
   }
 
-  private record Range(OwnedBytes reply, int from, int end) {
-    ByteBuffer bytes() {
-      return ByteBuffer.wrap(reply.array(), from, end - from);
-    }
-  }
+  private record Range(OwnedBytes reply, int from, int end) {}
 
   /**
    * Builds a reply from a header line and ranges of other replies. Returns an OOM error if memory

@@ -32,7 +32,7 @@ public enum Endpoint {
     };
   }
 
-  /** Returns the node's {@code host:port} for a MOVED or ASK redirect. */
+  /** Returns the node's {@code host:port} for a MOVED redirect. */
   public String address(NodeInfo node, boolean isEncrypted) {
     return host(node) + ":" + node.clientPort(isEncrypted);
   }

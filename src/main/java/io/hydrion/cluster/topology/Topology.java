@@ -62,7 +62,7 @@ public final class Topology {
 
   private final @Nullable String[] owners = new String[Slots.COUNT];
   private final BitSet pinned;
-  private final Map<Integer, String> moves;
+  private final Map<Integer, String> splitSlots;
   private final List<String> left;
   private final @Nullable String file;
   private final Map<String, UnownedSlots> copies;
@@ -76,7 +76,7 @@ public final class Topology {
       Map<String, Node> nodes,
       Map<String, BitSet> slots,
       BitSet pinned,
-      Map<Integer, String> moves,
+      Map<Integer, String> splitSlots,
       List<String> left,
       @Nullable String file,
       Map<String, UnownedSlots> copies,
@@ -86,7 +86,7 @@ public final class Topology {
     this.slots = copy(slots);
     this.slots.forEach(this::index);
     this.pinned = pinned;
-    this.moves = Collections.unmodifiableMap(moves);
+    this.splitSlots = Collections.unmodifiableMap(splitSlots);
     this.left = left;
     this.file = file;
     this.copies = Map.copyOf(copies);
@@ -116,7 +116,7 @@ public final class Topology {
    * Restores a topology, such as one read from a file.
    *
    * @param slots by the id of their primary
-   * @param moves the ids of the nodes that slots are moved to
+   * @param splitSlots see {@link #splitSlots}
    * @param left see {@link #left}
    * @param file see {@link #file}
    */
@@ -125,7 +125,7 @@ public final class Topology {
       Collection<Node> nodes,
       Map<String, BitSet> slots,
       BitSet pinned,
-      Map<Integer, String> moves,
+      Map<Integer, String> splitSlots,
       List<String> left,
       @Nullable String file,
       Map<String, UnownedSlots> copies,
@@ -137,7 +137,7 @@ public final class Topology {
         byId,
         slots,
         (BitSet) pinned.clone(),
-        new TreeMap<>(moves),
+        new TreeMap<>(splitSlots),
         List.copyOf(left),
         file,
         copies,
@@ -217,39 +217,17 @@ public final class Topology {
     return id == null ? null : nodes.get(id);
   }
 
-  /** The node to which a slot is being migrated key by key, or null. */
-  public @Nullable Node target(int slot) {
-    String id = moves.get(slot);
-    return id == null ? null : nodes.get(id);
+  /**
+   * The slots that an earlier build left half moved, each with the ID of the node that has the keys
+   * which the owner lacks. Such a slot is not served until that node has returned them.
+   */
+  public Map<Integer, String> splitSlots() {
+    return splitSlots;
   }
 
-  /** The slots that are being moved, and the ids of the nodes that get them. */
-  public Map<Integer, String> moves() {
-    return moves;
-  }
-
-  /** Whether a slot is being moved to a node key by key, so that it may have the only copies. */
-  public boolean isImporting(String id) {
-    return moves.containsValue(id);
-  }
-
-  /** Whether a node serves keys, of its own or of imported slots, and so needs failovers. */
+  /** Whether a node has slots, or keys of a split slot, and so needs failovers. */
   public boolean servesKeys(String id) {
-    return hasSlots(id) || isImporting(id);
-  }
-
-  /** The nodes to which slots are being moved key by key. */
-  public List<Node> importers() {
-    return nodes().stream().filter(node -> isImporting(node.id())).toList();
-  }
-
-  /** Returns an error reply if one of the slots is being moved key by key, and otherwise null. */
-  public @Nullable String refuseIfOpen(BitSet slots) {
-    return moves.keySet().stream()
-        .filter(slots::get)
-        .map(slot -> "ERR Slot " + slot + " is being moved key by key")
-        .findFirst()
-        .orElse(null);
+    return hasSlots(id) || splitSlots.containsValue(id);
   }
 
   /** The ids of nodes that have been removed, and may still run; oldest first. */
@@ -316,11 +294,11 @@ public final class Topology {
             Objects.equals(node.info().clusterName(), clusterName) ? node : node.withoutAddress());
     return own.equals(nodes)
         ? this
-        : new Topology(epoch, own, slots, pinned, moves, left, file, copies, shared);
+        : new Topology(epoch, own, slots, pinned, splitSlots, left, file, copies, shared);
   }
 
   Topology withoutShared() {
-    return new Topology(epoch, nodes, slots, pinned, moves, left, file, copies, Map.of());
+    return new Topology(epoch, nodes, slots, pinned, splitSlots, left, file, copies, Map.of());
   }
 
   /** Whether a node has become a primary since a recovery, and no replica has caught up yet. */
@@ -356,7 +334,7 @@ public final class Topology {
     return copy(slots);
   }
 
-  /** The slots whose owner or migration target differs from that in an earlier topology. */
+  /** The slots whose owner differs from that in an earlier topology. */
   public BitSet slotsMovedSince(Topology old) {
     BitSet moved = new BitSet();
     Stream.concat(nodes().stream(), old.nodes().stream())
@@ -366,9 +344,6 @@ public final class Topology {
               changed.xor(old.slots(node.id()));
               moved.or(changed);
             });
-    Stream.concat(moves().keySet().stream(), old.moves().keySet().stream())
-        .filter(slot -> !Objects.equals(moves().get(slot), old.moves().get(slot)))
-        .forEach(moved::set);
     return moved;
   }
 
@@ -427,7 +402,7 @@ public final class Topology {
     private final Map<String, Node> nodes;
     private final Map<String, BitSet> owned;
     private final BitSet pinned;
-    private final Map<Integer, String> moves;
+    private final Map<Integer, String> splitSlots;
     private final List<String> left;
     private final Map<String, UnownedSlots> copies;
     private final Map<String, String> shared;
@@ -439,7 +414,7 @@ public final class Topology {
       nodes = new TreeMap<>(from.nodes);
       owned = from.slots();
       pinned = (BitSet) from.pinned.clone();
-      moves = new TreeMap<>(from.moves);
+      splitSlots = new TreeMap<>(from.splitSlots);
       left = new ArrayList<>(from.left);
       file = from.file;
       copies = new TreeMap<>(from.copies);
@@ -460,7 +435,7 @@ public final class Topology {
           // Ignore repeats: tools send CLUSTER FORGET to every node.
           if (!left.contains(forget.id())) {
             if (!known(forget.id()).hasFailed()) {
-              requireNoImport(forget.id());
+              requireNoSplitSlot(forget.id());
             }
             forget(known(forget.id()));
           }
@@ -489,7 +464,7 @@ public final class Topology {
             assign(new TopologyChange.Assign(each.getValue(), each.getKey(), false));
           }
         }
-        case TopologyChange.Move move -> move(move);
+        case TopologyChange.Split split -> split(split);
         case TopologyChange.CommitMigration handOver -> handOver(handOver);
         case TopologyChange.Replicate replicate ->
             replicate(known(replicate.id()), replicate.primary());
@@ -500,7 +475,7 @@ public final class Topology {
         case TopologyChange.ClearLosses clear -> clearLosses(clear.epoch());
         case TopologyChange.Configure configure -> file = configure.file();
         case TopologyChange.Receive receive -> {
-          requireClosed(receive.slots());
+          requireWhole(receive.slots());
           copies.put(
               knownPrimary(receive.id()).id(), copies(receive.id()).withIncoming(receive.slots()));
         }
@@ -525,7 +500,7 @@ public final class Topology {
         }
       }
       return new Topology(
-          epoch, nodes, owned, pinned, moves, List.copyOf(left), file, copies, shared);
+          epoch, nodes, owned, pinned, splitSlots, List.copyOf(left), file, copies, shared);
     }
 
     private Topology restore(Topology base) throws ChangeRefusedException {
@@ -537,7 +512,7 @@ public final class Topology {
           base.nodes,
           base.slots,
           base.pinned,
-          base.moves,
+          base.splitSlots,
           base.left,
           base.file,
           base.copies,
@@ -603,16 +578,15 @@ public final class Topology {
     }
 
     /** An atomic migration takes only the owner's keys, so it would lose those that have moved. */
-    private void requireClosed(BitSet slots) throws ChangeRefusedException {
-      String error = before.refuseIfOpen(slots);
-      if (error != null) {
-        throw new ChangeRefusedException(error);
+    private void requireWhole(BitSet slots) throws ChangeRefusedException {
+      if (splitSlots.keySet().stream().anyMatch(slots::get)) {
+        throw new ChangeRefusedException("ERR The keys of a slot are on two nodes");
       }
     }
 
-    private void requireNoImport(String id) throws ChangeRefusedException {
-      if (before.isImporting(id)) {
-        throw new ChangeRefusedException("ERR A slot is being moved to node " + id + " key by key");
+    private void requireNoSplitSlot(String id) throws ChangeRefusedException {
+      if (splitSlots.containsValue(id)) {
+        throw new ChangeRefusedException("ERR Node " + id + " has keys of a split slot");
       }
     }
 
@@ -662,7 +636,7 @@ public final class Topology {
       if (left.size() > LEFT_MAX) {
         left.removeFirst();
       }
-      moves.values().removeIf(node.id()::equals);
+      splitSlots.values().removeIf(node.id()::equals);
     }
 
     private void withdraw(String id, BitSet slots) throws ChangeRefusedException {
@@ -686,7 +660,7 @@ public final class Topology {
     private void assign(TopologyChange.Assign change) throws ChangeRefusedException {
       String to = change.to() == null ? null : knownPrimary(change.to()).id();
       owned.values().forEach(own -> own.andNot(change.slots()));
-      moves.keySet().removeIf(change.slots()::get);
+      splitSlots.keySet().removeIf(change.slots()::get);
       if (to != null) {
         slotsOf(to).or(change.slots());
         copies.computeIfPresent(to, (id, old) -> old.without(change.slots()));
@@ -697,11 +671,11 @@ public final class Topology {
       }
     }
 
-    private void move(TopologyChange.Move change) throws ChangeRefusedException {
+    private void split(TopologyChange.Split change) throws ChangeRefusedException {
       if (change.to() == null) {
-        moves.remove(change.slot());
+        splitSlots.remove(change.slot());
       } else {
-        moves.put(change.slot(), knownPrimary(change.to()).id());
+        splitSlots.put(change.slot(), knownPrimary(change.to()).id());
         BitSet slot = new BitSet();
         slot.set(change.slot());
         copies.computeIfPresent(change.to(), (id, old) -> old.without(slot));
@@ -719,7 +693,7 @@ public final class Topology {
         }
       }
       if (change.slots().intersects(before.slots(change.from()))) {
-        requireClosed(change.slots()); // a repeated commit must not be refused
+        requireWhole(change.slots()); // a repeated commit must not be refused
       }
       copies.put(change.from(), copies(change.from()).withStale(change.slots()));
       assign(new TopologyChange.Assign(change.slots(), to, change.isPinned()));
@@ -735,7 +709,7 @@ public final class Topology {
           throw new ChangeRefusedException(
               "ERR To set a master the node must be empty and without assigned slots.");
         }
-        requireNoImport(node.id());
+        requireNoSplitSlot(node.id());
       }
       if (primary == null && !node.isPrimary()) {
         markForeignStale(node.id());
@@ -827,7 +801,7 @@ public final class Topology {
       owned.remove(old);
       copies.put(node.id(), unowned);
       slotsOf(node.id()).or(slots);
-      moves.replaceAll((slot, to) -> to.equals(old) ? node.id() : to);
+      splitSlots.replaceAll((slot, to) -> to.equals(old) ? node.id() : to);
     }
   }
 

@@ -25,7 +25,7 @@ public sealed interface TopologyChange {
       case Replicate c -> role(c.id, c.primary);
       case Assign c ->
           (c.to == null ? "No node" : "Node " + c.to) + " now serves " + count(c.slots);
-      case Move c -> "Slot " + c.slot + (c.to == null ? " is stable" : " is migrating to " + c.to);
+      case Split c -> "Slot " + c.slot + (c.to == null ? " is whole" : " has keys on " + c.to);
       case CommitMigration c ->
           "Node " + c.from + " has migrated " + count(c.slots) + " to " + c.to;
       case Promote c -> "Replica " + c.id + " has been promoted" + (c.isForced ? " by force" : "");
@@ -108,12 +108,12 @@ public sealed interface TopologyChange {
   record Assign(BitSet slots, @Nullable String to, boolean isPinned) implements TopologyChange {}
 
   /**
-   * Begins to move a slot: its owner serves the keys that it still has, and redirects for others.
+   * Changes {@link Topology#splitSlots}. Only the Raft logs of earlier builds split a slot.
    *
-   * @param to null: the slot stays where it is
+   * @param to null: the owner has all keys again
    */
-  record Move(int slot, @Nullable String to) implements TopologyChange {
-    public Move {
+  record Split(int slot, @Nullable String to) implements TopologyChange {
+    public Split {
       if (slot < 0 || slot >= Slots.COUNT) {
         throw new IllegalArgumentException("not a slot: " + slot);
       }

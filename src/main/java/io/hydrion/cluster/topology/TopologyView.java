@@ -5,6 +5,7 @@ import static io.hydrion.config.Directives.CLUSTER_REQUIRE_FULL_COVERAGE;
 import io.hydrion.config.Settings;
 import io.hydrion.util.Slots;
 import java.util.BitSet;
+import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -39,14 +40,14 @@ public final class TopologyView {
       covered += node.hasFailed() ? 0 : count;
       others += node.id().equals(id) ? 0 : count;
     }
-    hasAllSlots = others == 0 && topology.moves().isEmpty();
+    hasAllSlots = others == 0 && topology.splitSlots().isEmpty();
     isUp =
         (self != null || hasLeft)
             && covered > 0
             && (covered == Slots.COUNT || !settings.get(CLUSTER_REQUIRE_FULL_COVERAGE));
     served = isUp ? topology.slots(id) : new BitSet();
     served.andNot(held);
-    topology.moves().keySet().forEach(served::clear);
+    topology.splitSlots().keySet().forEach(served::clear);
   }
 
   public Topology topology() {
@@ -69,7 +70,7 @@ public final class TopologyView {
   }
 
   /**
-   * Whether this node runs all commands on a slot: it owns the slot, which is not being migrated.
+   * Whether this node runs all commands on a slot: it owns the slot, and is not handing it over.
    */
   public boolean serves(int slot) {
     return served.get(slot);
@@ -80,11 +81,29 @@ public final class TopologyView {
     return !held.isEmpty();
   }
 
+  /** Whether a command on the keys of all nodes might miss some, or find them twice. */
+  public boolean mayMissKeys() {
+    return isHolding() || !topology.splitSlots().isEmpty();
+  }
+
+  /**
+   * The slots whose keys no command lists or counts here, because this cluster shard is still
+   * receiving them, or has given them up.
+   */
+  public BitSet hiddenSlots() {
+    BitSet hidden = new BitSet();
+    if (self != null) {
+      String primary = Objects.requireNonNullElse(self.primary(), self.id());
+      hidden.or(topology.copies(primary).incoming());
+      hidden.or(topology.copies(primary).stale());
+      hidden.andNot(topology.slots(primary));
+    }
+    return hidden;
+  }
+
   /** Whether commands on the given slot are paused for a handover. */
   public boolean isHeld(int slot) {
-    return slot >= 0
-        && held.get(slot)
-        && (isSelf(topology.owner(slot)) || isSelf(topology.target(slot)));
+    return slot >= 0 && held.get(slot) && isSelf(topology.owner(slot));
   }
 
   /** Whether this node has stopped serving any slot that it served in the earlier view. */
@@ -94,7 +113,7 @@ public final class TopologyView {
     return !lost.isEmpty();
   }
 
-  /** Whether no other node has slots, or is importing one key by key. */
+  /** Whether no other node has keys that clients may see. */
   public boolean hasAllSlots() {
     return hasAllSlots;
   }

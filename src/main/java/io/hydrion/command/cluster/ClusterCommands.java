@@ -23,6 +23,7 @@ import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Databases;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.session.Session;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
@@ -43,9 +44,7 @@ import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -110,11 +109,11 @@ public final class ClusterCommands {
   /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(
-        connection("ASKING", FAST, "Lets the next command use a slot that is still being moved.")
+        connection("ASKING", FAST, "Does nothing, since no slot is ever half moved.")
             .trait(CommandTrait.BINDS_CONNECTION)
             .trait(CommandTrait.NOT_RATE_LIMITED)
             .trait(CommandTrait.SENT_BY_PROXY)
-            .run(onShardedNode(ClusterCommands::asking)),
+            .run(onShardedNode((cluster, request, out) -> out.ok())),
         connection(
                 "READONLY",
                 LOADING | STALE | FAST,
@@ -135,11 +134,6 @@ public final class ClusterCommands {
         .acl("connection")
         .complexity("O(1)")
         .summary(summary);
-  }
-
-  private static void asking(Cluster cluster, Request request, RespWriter out) {
-    request.session().setAsking(true);
-    out.ok();
   }
 
   private static void readFromReplicas(Request request, boolean value, RespWriter out) {
@@ -436,7 +430,7 @@ public final class ClusterCommands {
             "slot subcommand=<importing=IMPORTING node-id | migrating=MIGRATING node-id | node=NODE"
                 + " node-id | STABLE>")
         .complexity("O(1)")
-        .summary("Begins, ends or cancels the move of a slot.")
+        .summary("Moves a slot, with all its data, to another node.")
         .run(onShardedNode(this::setSlot));
   }
 
@@ -483,7 +477,7 @@ public final class ClusterCommands {
     request.locks().beginStep(shard.index());
     try {
       Partition partition = shard.partition(request.db().index());
-      if (partition != null && most > 0) {
+      if (partition != null && most > 0 && !request.keyspace().isHidden(slot)) {
         long cursor = 0;
         do {
           cursor = partition.scanner().scan(slot, cursor, request.walker(), collect);
@@ -636,65 +630,11 @@ public final class ClusterCommands {
             "ERR Slot " + slot + (adds ? " is already busy" : " is already unassigned"));
       }
     }
-    TopologyChange assign = new TopologyChange.Assign(slots, adds ? cluster.id() : null, true);
-    endMoves(cluster, request, out, slots, assign);
-  }
-
-  /**
-   * Commits a change that ends key-by-key migrations of the given slots. It is refused if the other
-   * node would be left with keys outside database 0, which {@code redis-cli --cluster fix} does not
-   * see.
-   */
-  private void endMoves(
-      Cluster cluster, Request request, RespWriter out, BitSet slots, TopologyChange change) {
-    TopologyView view = cluster.view();
-    Map<Integer, Node> others = new HashMap<>();
-    for (int slot : view.topology().moves().keySet()) {
-      if (slots.get(slot) && !request.keyspace().stores().isSingle()) {
-        Node owner = view.topology().owner(slot);
-        Node target = view.topology().target(slot);
-        boolean hasImported = view.isSelf(target) && hasKeys(request, slot);
-        Node other = view.isSelf(owner) ? target : hasImported ? owner : null;
-        if (other != null && !other.hasFailed()) {
-          others.put(slot, other);
-        }
-      }
+    if (adds) {
+      Offload.replyOk(request, out, () -> moves().claim(slots));
+    } else {
+      change(cluster, request, out, new TopologyChange.Assign(slots, null, true));
     }
-    Offload.replyOk(
-        request,
-        out,
-        () -> {
-          for (Map.Entry<Integer, Node> other : others.entrySet()) {
-            String no = moves().refuseToLeaveKeys(other.getValue(), other.getKey());
-            if (no != null) {
-              return no;
-            }
-          }
-          return change instanceof TopologyChange.Assign assign && assign.to() != null
-              ? changeFor(cluster, assign.to(), slots, change)
-              : cluster.change(change);
-        });
-  }
-
-  /** Commits a change that lets a node serve keys of the given slots. Blocks. */
-  private @Nullable String changeFor(
-      Cluster cluster, String node, BitSet slots, TopologyChange change) {
-    String refusal = moves().refuseStaleKeys(node, slots);
-    return refusal == null ? cluster.change(change) : refusal;
-  }
-
-  private static BitSet only(int slot) {
-    BitSet slots = new BitSet();
-    slots.set(slot);
-    return slots;
-  }
-
-  private static boolean hasKeys(Request request, int slot) {
-    Shard shard = request.keyspace().shardOfSlot(slot);
-    request.locks().beginStep(shard.index());
-    boolean hasKeys = request.keyspace().slotSize(slot) > 0;
-    request.locks().endStep(shard.index());
-    return hasKeys;
   }
 
   private static void flushSlots(Cluster cluster, Request request, RespWriter out) {
@@ -890,99 +830,65 @@ public final class ClusterCommands {
     }
   }
 
+  /**
+   * Implements CLUSTER SETSLOT for tools that expect to move a slot key by key. MIGRATING or NODE,
+   * whichever comes first, moves all of it, and the other steps find nothing to do.
+   */
   private void setSlot(Cluster cluster, Request request, RespWriter out) {
     if (!request.isLong(2) || !isSlot(request.longAt(2))) {
       throw new CommandError(Errors.BAD_SLOT);
+    } else if (request.argc() == 4 && request.is(3, "stable")) {
+      out.ok();
+      return;
+    }
+    boolean isMigrating = request.is(3, "migrating");
+    boolean isImporting = request.is(3, "importing");
+    if (request.argc() != 5 || !(isMigrating || isImporting || request.is(3, "node"))) {
+      throw new CommandError(
+          "ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP");
     }
     int slot = (int) request.longAt(2);
-    if (request.is(3, "stable") && request.argc() == 4) {
-      endMoves(cluster, request, out, only(slot), new TopologyChange.Move(slot, null));
-    } else if (request.argc() == 5 && (request.is(3, "migrating") || request.is(3, "importing"))) {
-      move(cluster, request, slot, out);
-    } else if (request.argc() == 5 && request.is(3, "node")) {
-      give(cluster, request, slot, out);
-    } else {
-      out.error("ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP");
-    }
-  }
-
-  /**
-   * Implements CLUSTER SETSLOT MIGRATING and IMPORTING. Tools send it to both nodes, and the second
-   * call changes nothing.
-   */
-  private void move(Cluster cluster, Request request, int slot, RespWriter out) {
-    boolean leaves = request.is(3, "migrating");
-    Node owner = cluster.view().topology().owner(slot);
-    Node other = cluster.view().topology().node(request.text(4));
-    boolean isOwner = cluster.view().isSelf(owner);
-    if (leaves && !isOwner) {
+    TopologyView view = cluster.view();
+    Node owner = view.topology().owner(slot);
+    Node named = view.topology().node(request.text(4));
+    boolean hasMoved = named != null && named.equals(owner);
+    if (isMigrating && !view.isSelf(owner) && !(hasMoved && hasGivenUp(view, view.self(), slot))) {
       out.error("ERR I'm not the owner of hash slot " + slot);
-    } else if (!leaves && isOwner) {
+    } else if (isImporting && view.isSelf(owner) && !hasGivenUp(view, named, slot)) {
       out.error("ERR I'm already the owner of hash slot " + slot);
-    } else if (other == null) {
-      out.error("ERR I don't know about node " + request.textUpToNul(4));
-    } else if (!other.isPrimary()) {
+    } else if (named == null) {
+      String unknown = isMigrating || isImporting ? "I don't know about node " : "Unknown node ";
+      out.error("ERR " + unknown + request.textUpToNul(4));
+    } else if (!named.isPrimary()) {
       out.error("ERR Target node is not a master");
-    } else if (moves().isMigrating(slot)) {
-      out.error("ERR Slot " + slot + " is being migrated already, see CLUSTER MOVES");
+    } else if (isImporting || (isMigrating && hasMoved)) {
+      out.ok();
+    } else if (hasMoved) {
+      Offload.replyOk(request, out, () -> moves().followLastSlot(slot));
     } else {
-      String to = leaves ? other.id() : cluster.id();
-      Offload.replyOk(
-          request,
-          out,
-          () -> {
-            String refusal = leaves ? moves().refuseMoveByKeys(slot) : null;
-            if (refusal == null) {
-              return changeFor(cluster, to, only(slot), new TopologyChange.Move(slot, to));
-            }
-            cluster.change(new TopologyChange.Move(slot, null));
-            return refusal;
-          });
+      give(cluster, request, slot, named, out);
     }
   }
 
-  /**
-   * Implements CLUSTER SETSLOT NODE, which ends a slot migration. Tools may send it to all nodes,
-   * and only the first call changes anything.
-   */
-  private void give(Cluster cluster, Request request, int slot, RespWriter out) {
-    Node to = knownNode(cluster, request, 4);
+  /** Whether a node may have been a slot's owner when a tool began to move the slot. */
+  private static boolean hasGivenUp(TopologyView view, @Nullable Node node, int slot) {
+    return node != null && view.topology().copies(node.id()).stale().get(slot);
+  }
+
+  /** Has a slot's owner move it to a node. That node takes it empty if no owner is running. */
+  private void give(Cluster cluster, Request request, int slot, Node to, RespWriter out) {
     Node owner = cluster.view().topology().owner(slot);
-    boolean hasKeys = hasKeys(request, slot);
-    if (!to.isPrimary()) {
-      out.error("ERR Target node is not a master");
-    } else if (cluster.view().isSelf(owner) && !cluster.view().isSelf(to) && hasKeys) {
-      out.error(
-          "ERR Can't assign hashslot "
-              + slot
-              + " to a different node while I still hold keys for this hash slot.");
-    } else if (to.equals(owner) && cluster.view().topology().target(slot) == null) {
-      out.ok();
-    } else if (owner != null
-        && !owner.hasFailed()
-        && !to.equals(owner)
-        && !cluster.view().isSelf(owner)
-        && !cluster.view().isSelf(to)) {
-      // A node that is neither source nor target only verifies the slot's new owner. It must not
-      // reassign the slot, because the old owner may still have keys in it.
-      Offload.replyOk(request, out, () -> cluster.confirmOwner(slot, to.id()));
+    Node actor = owner == null || owner.hasFailed() ? to : owner;
+    if (!request.suspension().mayBlock()) {
+      out.error("ERR A slot cannot move in a transaction or script");
+    } else if (!cluster.view().isSelf(actor) && request.session().peer() == Session.Peer.NODE) {
+      out.error("TRYAGAIN Slot " + slot + " has changed its owner");
+    } else if (!cluster.view().isSelf(actor)) {
+      Offload.toNode(request, cluster, actor, 0);
+    } else if (actor.equals(to)) {
+      Offload.replyOk(request, out, () -> moves().claim(Slots.only(slot)));
     } else {
-      TopologyChange assign = new TopologyChange.Assign(only(slot), to.id(), true);
-      // Tools migrate only the keys of database 0 and send SETSLOT to the new owner first, so ask
-      // the old owner about event streams, and about keys in other databases.
-      Node source = owner == null || owner.hasFailed() || owner.equals(to) ? null : owner;
-      boolean mayHaveKeys =
-          !cluster.view().isSelf(owner) && !request.keyspace().stores().isSingle();
-      Offload.replyOk(
-          request,
-          out,
-          () -> {
-            String refusal = source == null ? null : moves().refuseToLeaveStreams(source, slot);
-            if (refusal == null && source != null && mayHaveKeys) {
-              refusal = moves().refuseToLeaveKeys(source, slot);
-            }
-            return refusal == null ? changeFor(cluster, to.id(), only(slot), assign) : refusal;
-          });
+      Offload.replyOk(request, out, () -> moves().move(slot, to.id()));
     }
   }
 }

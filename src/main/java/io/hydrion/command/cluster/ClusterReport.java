@@ -180,24 +180,7 @@ final class ClusterReport {
         line.append('-').append(range[1]);
       }
     }
-    if (isSelf) {
-      moves(topology, node, line);
-    }
     return line.toString();
-  }
-
-  private static void moves(Topology topology, Node self, StringBuilder line) {
-    for (int slot = 0; slot < Slots.COUNT; slot++) {
-      Node target = topology.target(slot);
-      Node owner = topology.owner(slot);
-      if (target == null || owner == null) {
-        continue;
-      } else if (owner.id().equals(self.id())) {
-        line.append(" [").append(slot).append("->-").append(target.id()).append(']');
-      } else if (target.id().equals(self.id())) {
-        line.append(" [").append(slot).append("-<-").append(owner.id()).append(']');
-      }
-    }
   }
 
   /** Splits a set of slots into contiguous ranges, each as its first and last slot. */

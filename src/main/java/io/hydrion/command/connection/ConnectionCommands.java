@@ -351,7 +351,6 @@ public final class ConnectionCommands {
     request.worker().context().clientMemory().setRestoring(session, false);
     session.cluster().setReadsFromReplicas(false);
     session.cluster().setAcks(ClusterState.Acks.DEFAULT);
-    session.setAsking(false);
     session.fieldsets().clear();
     session.setExpectsDebugger(false);
     session.replies().replyOn();

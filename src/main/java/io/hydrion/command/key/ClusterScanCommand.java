@@ -150,10 +150,7 @@ public final class ClusterScanCommand {
   private static boolean replicates(TopologyView view, int slot) {
     Node self = view.self();
     Node owner = view.topology().owner(slot);
-    return self != null
-        && owner != null
-        && owner.id().equals(self.primary())
-        && view.topology().target(slot) == null;
+    return self != null && owner != null && owner.id().equals(self.primary());
   }
 
   private static String startOf(int slot, int lastSlot) {

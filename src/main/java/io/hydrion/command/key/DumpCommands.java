@@ -31,6 +31,7 @@ import io.hydrion.store.type.ValueDraft;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.NewerFormatException;
 import io.hydrion.util.text.UserData;
+import java.nio.ByteBuffer;
 import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -54,7 +55,7 @@ public final class DumpCommands {
               // RESTORE-ASKING is never forwarded to the slot's owner, because that would send the
               // key back to MIGRATE's source.
               .trait(CommandTrait.BINDS_CONNECTION)
-              .summary("Works like RESTORE while a cluster moves keys.")
+              .summary("Works like RESTORE. MIGRATE sends it in a cluster.")
               .syscmd()
               .run(DumpCommands::restore));
 
@@ -64,6 +65,7 @@ public final class DumpCommands {
    */
   private static final int FOOT_BYTES = 10;
 
+  private static final int PIECE_BYTES = 16 * 1024;
   private static final int FREQUENCY_MAX = 255;
 
   private DumpCommands() {}
@@ -169,24 +171,23 @@ public final class DumpCommands {
     if (ttl < 0) {
       throw new CommandError("ERR Invalid TTL value, must be >= 0");
     }
-    if (!isWhole(
-        request.bytes(3),
-        request.offset(3),
-        request.length(3),
-        request.worker().context().flags().skipsChecksums())) {
+    ByteBuffer payload = request.buffer(3).slice(request.offset(3), request.length(3));
+    if (!isWhole(payload, request.worker().context().flags().skipsChecksums())) {
       throw new CommandError("ERR DUMP payload version or checksum are wrong");
     }
     ValueDraft draft = request.values().draft();
     try {
-      int end = request.offset(3) + request.length(3) - FOOT_BYTES;
-      new RdbReader(
-              request.bytes(3),
-              request.offset(3),
-              end,
-              Bytes.getShort(request.bytes(3), end),
-              new ValueBuilder(draft, draft.partition(), draft.entry())
-                  .limitObjects(MemoryCheck.valueBytesMax(request)))
-          .readValueWithElementsUpTo(request.memory().elementLengthMax());
+      int length = payload.limit() - FOOT_BYTES;
+      int version = Bytes.getShort(foot(payload), 0);
+      ValueBuilder builder =
+          new ValueBuilder(draft, draft.partition(), draft.entry())
+              .limitObjects(MemoryCheck.valueBytesMax(request));
+      int from = request.offset(3);
+      RdbReader reader =
+          payload.hasArray()
+              ? new RdbReader(request.bytes(3), from, from + length, version, builder)
+              : new RdbReader(payload.limit(length), version, builder);
+      reader.readValueWithElementsUpTo(request.memory().elementLengthMax());
     } catch (RdbFormatException corrupt) {
       if (corrupt.getCause() instanceof NewerFormatException newer) {
         throw new CommandError("ERR " + newer.getMessage());
@@ -236,15 +237,37 @@ public final class DumpCommands {
 
   /** Whether a payload has a valid version and, if that is checked, a valid checksum. */
   public static boolean isWhole(byte[] a, int off, int len, boolean skipsSum) {
-    if (len < FOOT_BYTES) {
+    return isWhole(ByteBuffer.wrap(a, off, len).slice(), skipsSum);
+  }
+
+  private static boolean isWhole(ByteBuffer payload, boolean skipsSum) {
+    if (payload.limit() < FOOT_BYTES) {
       return false;
     }
-    int foot = off + len - FOOT_BYTES;
-    long sum = Bytes.getLong(a, foot + 2);
-    int version = Bytes.getShort(a, foot);
+    byte[] foot = foot(payload);
+    long sum = Bytes.getLong(foot, 2);
+    int version = Bytes.getShort(foot, 0);
     // Redis 8.10 replicates HIMPORT as a RESTORE without a checksum.
     boolean hasNoSum = sum == 0 && RdbVersion.hasTemplates(version);
-    return RdbVersion.isValid(version)
-        && (skipsSum || hasNoSum || sum == Crc64.update(0, a, off, len - FOOT_BYTES + 2));
+    return RdbVersion.isValid(version) && (skipsSum || hasNoSum || sum == checksum(payload));
+  }
+
+  private static byte[] foot(ByteBuffer payload) {
+    byte[] foot = new byte[FOOT_BYTES];
+    payload.get(payload.limit() - FOOT_BYTES, foot);
+    return foot;
+  }
+
+  /** Computes a payload's checksum a piece at a time, since a large one is not in the heap. */
+  private static long checksum(ByteBuffer payload) {
+    int end = payload.limit() - Long.BYTES;
+    byte[] piece = new byte[Math.min(end, PIECE_BYTES)];
+    long sum = 0;
+    for (int at = 0, length; at < end; at += length) {
+      length = Math.min(piece.length, end - at);
+      payload.get(at, piece, 0, length);
+      sum = Crc64.update(sum, piece, 0, length);
+    }
+    return sum;
   }
 }

@@ -8,7 +8,6 @@ import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.KeyFinders;
 import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.util.io.Network;
@@ -41,7 +40,6 @@ public final class MigrateCommand {
             .keysBy(KeyFinders::migrate)
             .acl("keyspace", "dangerous")
             .tips("nondeterministic_output")
-            .trait(CommandTrait.MIGRATES_KEYS)
             .complexity("as DUMP and DEL here and RESTORE there, plus O(N) to send, N = bytes")
             .summary("Moves keys to another server.")
             .history("3.0.0", "options COPY and REPLACE")

@@ -206,16 +206,12 @@ public final class Dispatcher {
       before.beginCommand(worker);
     }
     out.setMuted(session.replies().beginReply());
-    boolean asks = session.isAsking();
     try {
       runChecked(session, worker, a, i, command);
     } catch (ShardBusyException busy) {
       awaitLock(session, worker, busy);
     }
     Throttle.end(session);
-    if (asks) {
-      session.endAsking();
-    }
     session.replies().endReply();
     out.setMuted(false);
     Tracker tracker = Tracker.of(session);

@@ -1,5 +1,6 @@
 package io.hydrion.execution.session;
 
+import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandSpec;
 
 /**
@@ -13,5 +14,13 @@ public record QueuedCommand(
   public long memory() {
     int last = offsets.length - 1; // not bytes.length: a pooled array may be longer
     return 64L + offsets[last] + lengths[last] + offsets.length * 8L;
+  }
+
+  /** Encodes the command in RESP. */
+  public void writeTo(RespWriter out) {
+    out.array(offsets.length);
+    for (int i = 0; i < offsets.length; i++) {
+      out.bulk(bytes, offsets[i], lengths[i]);
+    }
   }
 }

@@ -23,9 +23,6 @@ public final class Session implements LogTags.Source {
   public static final int SUBSCRIBED = 1 << 2;
   public static final int MUTED = 1 << 3;
 
-  /** The next command, or transaction, is for a slot that is still being moved here. */
-  public static final int ASKING = 1 << 4;
-
   /** The client's user has restricted ACL permissions. */
   public static final int LIMITED = 1 << 5;
 
@@ -363,11 +360,7 @@ public final class Session implements LogTags.Source {
     if (isClosing) {
       return false;
     }
-    boolean hasReplied = awaitsReply();
     wait = null;
-    if (hasReplied && isAsking()) {
-      endAsking();
-    }
     activity.setActive(nowMillis);
     replies.resume();
     TrackingState state = tracking;
@@ -403,22 +396,6 @@ public final class Session implements LogTags.Source {
   /** Whether the client restores a backup. */
   public boolean isRestoring() {
     return isRestoring;
-  }
-
-  /** Whether the client has been redirected here for a slot that is still being moved. */
-  public boolean isAsking() {
-    return (restrictions & ASKING) != 0;
-  }
-
-  public void setAsking(boolean value) {
-    restrict(ASKING, value);
-  }
-
-  /** Ends ASKING, unless the command or transaction that it applies to is still under way. */
-  public void endAsking() {
-    if (!isSuspended() && !isInTransaction()) {
-      setAsking(false);
-    }
   }
 
   public void setExpectsDebugger(boolean value) {

@@ -62,7 +62,12 @@ final class CommandFileWriter {
   }
 
   CommandFileWriter bytes(byte[] a, int off, int len) {
-    return head('$', len).raw(a, off, len).lineEnd();
+    return beginArgument(len).raw(a, off, len).lineEnd();
+  }
+
+  /** Begins an argument, whose bytes must follow by {@link #raw}, and then a {@link #lineEnd}. */
+  CommandFileWriter beginArgument(long length) {
+    return head('$', length);
   }
 
   /** Writes what has been buffered. */
@@ -75,7 +80,7 @@ final class CommandFileWriter {
     used = 0;
   }
 
-  private CommandFileWriter head(char kind, int n) {
+  private CommandFileWriter head(char kind, long n) {
     reserve();
     buffer[used++] = (byte) kind;
     return digits(n);
@@ -87,7 +92,7 @@ final class CommandFileWriter {
     return lineEnd();
   }
 
-  private CommandFileWriter lineEnd() {
+  CommandFileWriter lineEnd() {
     reserve();
     buffer[used++] = '\r';
     buffer[used++] = '\n';
@@ -100,7 +105,7 @@ final class CommandFileWriter {
     }
   }
 
-  private CommandFileWriter raw(byte[] a, int off, int len) {
+  CommandFileWriter raw(byte[] a, int off, int len) {
     if (len > BUFFER - used) {
       flush();
       if (len > BUFFER) {

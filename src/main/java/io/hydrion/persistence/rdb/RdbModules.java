@@ -51,7 +51,7 @@ public final class RdbModules {
     out.length(END);
   }
 
-  private static long id(String module, int version) {
+  static long id(String module, int version) {
     long id = 0;
     for (int i = 0; i < NAME_LENGTH; i++) {
       id = id << 6 | LETTERS.indexOf(module.charAt(i));
@@ -126,6 +126,13 @@ public final class RdbModules {
     Input items = new Input(in, id);
     reader.accept(items);
     skip(in, items.peek()); // skip any module data that the reader left unread
+  }
+
+  /** Skips the rest of the data that {@link #read} has passed to a reader, with its end marker. */
+  static void skipRest(ModuleInput data) {
+    Input items = (Input) data;
+    skip(items.in, items.peek());
+    items.mark = END;
   }
 
   private static final class Input implements ModuleInput {

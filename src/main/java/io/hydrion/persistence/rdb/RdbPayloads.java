@@ -10,6 +10,7 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -100,7 +101,11 @@ public final class RdbPayloads {
       file.bytes(payload.array(), 1, end - 1);
       file.u8(RdbOpcode.END);
       file.int64(0); // a zero checksum disables verification
-      RdbToCommands.convert(new ArrayInput(file), to, -1, () -> false);
+      RdbToCommands.convert(
+          () -> new BufferInput(ByteBuffer.wrap(file.array(), 0, file.size())),
+          to,
+          -1,
+          () -> false);
     }
   }
 
@@ -312,30 +317,5 @@ public final class RdbPayloads {
         throw new UncheckedIOException(e);
       }
     }
-  }
-
-  private static final class ArrayInput implements Disk.Input {
-    private final RdbOutput bytes;
-    private int at;
-
-    ArrayInput(RdbOutput bytes) {
-      this.bytes = bytes;
-    }
-
-    @Override
-    public int read(byte[] into, int off, int len) {
-      int n = Math.min(len, bytes.size() - at);
-      System.arraycopy(bytes.array(), at, into, off, n);
-      at += n;
-      return n == 0 ? -1 : n;
-    }
-
-    @Override
-    public long size() {
-      return bytes.size();
-    }
-
-    @Override
-    public void close() {}
   }
 }

@@ -11,6 +11,7 @@ import io.hydrion.persistence.rdb.encoding.Zipmap;
 import io.hydrion.store.Partition;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.DoubleText;
+import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /** Reads values in all encodings of every {@link RdbVersion}, treating the input as untrusted. */
@@ -39,6 +40,13 @@ public final class RdbReader {
   /** Creates a reader for an array range that holds data of the given RDB version. */
   public RdbReader(byte[] a, int from, int to, int version, ValueSink sink) {
     in = new RdbInput(a, from, to);
+    this.version = version;
+    this.sink = sink;
+  }
+
+  /** Creates a reader of a value that need not be in the heap, and takes up the whole buffer. */
+  public RdbReader(ByteBuffer value, int version, ValueSink sink) {
+    in = new RdbInput(new BufferInput(value), false, RdbInput.WINDOW);
     this.version = version;
     this.sink = sink;
   }

@@ -16,15 +16,17 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Converts an RDB file to commands that create the same keys, as Redis 7.0 writes them when it
  * rewrites its log without an RDB preamble; for hash fields that expire, as Redis 7.4 does. Not
  * thread-safe.
  *
- * <p>Memory is bounded: only the elements of one command are buffered, at most 64, or one object
- * value. If they are very large, a command has fewer than Redis's would.
+ * <p>Memory is bounded: only the elements of one command are buffered, at most 64. If they are very
+ * large, a command has fewer than Redis's would.
  */
 public final class RdbToCommands {
   private static final int ITEMS_MAX = 64;
@@ -42,27 +44,37 @@ public final class RdbToCommands {
   private boolean isBlessed;
   private long expireAt;
 
+  private @Nullable ModulePayloads payloads;
+
+  /** An RDB file that can be read several times. */
+  public interface Source {
+    Disk.Input open() throws IOException;
+  }
+
   private RdbToCommands(Disk.Output output, BooleanSupplier isAborted) {
     out = new CommandFileWriter(output);
     this.isAborted = isAborted;
   }
 
   /**
-   * Reads an RDB file and writes the commands.
+   * Reads an RDB file that is not compressed as a whole, and writes the commands.
    *
    * @param timestamp a timestamp to write before the commands, in s since the epoch; -1: none
    * @param isAborted checked repeatedly; if true, the conversion fails
    * @throws IOException when the file cannot be read, or the commands cannot be written
    */
   public static void convert(
-      Disk.Input rdb, Disk.Output output, long timestamp, BooleanSupplier isAborted)
+      Source rdb, Disk.Output output, long timestamp, BooleanSupplier isAborted)
       throws IOException {
     RdbToCommands converter = new RdbToCommands(output, isAborted);
-    try {
+    try (Disk.Input file = rdb.open();
+        Disk.Input again = rdb.open()) {
       if (timestamp >= 0) {
         converter.out.timestamp(timestamp);
       }
-      new RdbFileReader(rdb, true).read(converter.keys);
+      RdbFileReader reader = new RdbFileReader(file, true);
+      converter.payloads = new ModulePayloads(reader, again);
+      reader.read(converter.keys);
       converter.out.flush();
     } catch (RdbFormatException e) {
       throw new IOException("the snapshot cannot be read: " + e.getMessage(), e);
@@ -211,11 +223,9 @@ public final class RdbToCommands {
 
     @Override
     public void object(ModuleInput saved) {
-      RdbOutput payload = new RdbOutput(false);
-      payload.u8(RdbType.MODULE_2);
-      RdbModules.write(payload, saved.moduleName(), saved.version(), saved::transferTo);
-      RdbWriter.endPayload(payload, RdbWriter.VERSION);
-      restore(payload);
+      begin("RESTORE", 4);
+      out.bytes(key).number(0);
+      Objects.requireNonNull(payloads).write(saved, out);
     }
 
     private void restore(RdbOutput payload) {

@@ -99,9 +99,6 @@ public enum CommandTrait {
   /** The command reads the function libraries, which a replica receives from its primary. */
   READS_FUNCTIONS,
 
-  /** The command moves keys to another node, so it runs on either node of a migrating slot. */
-  MIGRATES_KEYS,
-
   /**
    * CLUSTER CALL may run the command on another node. The command must leave no state on the pooled
    * connection, which other clients use next.

@@ -394,7 +394,6 @@ class BackupTest extends Deployments {
     String setSlot = "CLUSTER SETSLOT " + ShardMap.slot(Bytes.of(key));
     call(to, setSlot + " IMPORTING " + call(from, "CLUSTER MYID"));
     call(from, setSlot + " MIGRATING " + call(to, "CLUSTER MYID"));
-    call(from, "MIGRATE 127.0.0.1 %d %s 0 60000".formatted(to.port(), key));
     call(to, setSlot + " NODE " + call(to, "CLUSTER MYID"));
     soon().until(() -> direct(from.port(), "EXISTS " + key).startsWith("MOVED"));
   }
@@ -466,12 +465,9 @@ class BackupTest extends Deployments {
   }
 
   @Test
-  void slotsThatAreOpenOrDown_getNoBackup() throws Exception {
+  void slotsThatAreDown_getNoBackup() throws Exception {
     List<Hydrion> source = cluster(2);
     Hydrion first = source.getFirst();
-    call(source.getLast(), "CLUSTER SETSLOT 0 IMPORTING " + call(first, "CLUSTER MYID"));
-    call(first, "CLUSTER SETSLOT 0 MIGRATING " + call(source.getLast(), "CLUSTER MYID"));
-    assertFails(backup(first.port(), "--attempts", "1"), "are moving");
     call(first, "CLUSTER DELSLOTS 1");
     assertFails(backup(first.port(), "--attempts", "1"), "does not serve all slots");
     assertThat(folder()).isEmptyDirectory();

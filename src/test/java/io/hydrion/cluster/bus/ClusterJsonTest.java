@@ -30,7 +30,7 @@ class ClusterJsonTest {
           new TopologyChange.Assign(slots(5, 6), "b", true),
           new TopologyChange.Assign(slots(6, 7), null, true),
           new TopologyChange.Upgrade(1),
-          new TopologyChange.Move(7, "b"),
+          new TopologyChange.Split(7, "b"),
           new TopologyChange.Place(Map.of("a", BitSet.valueOf(new long[] {1}))),
           new TopologyChange.Receive(BitSet.valueOf(new long[] {3}), "b"),
           new TopologyChange.Abandon(BitSet.valueOf(new long[] {1}), "b"),

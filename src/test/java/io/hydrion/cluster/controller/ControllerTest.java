@@ -335,7 +335,7 @@ class ControllerTest {
   /** Keys that have moved to it one by one exist only in its cluster shard. */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void primaryThatImportsItsFirstSlot_isReplacedLikeAnOwner(boolean restarts) throws Exception {
+  void primaryWithOnlyASplitSlot_isReplacedLikeAnOwner(boolean restarts) throws Exception {
     start(0, 4);
     run(10);
     Node owner = topology.slotOwners().getFirst();
@@ -344,7 +344,7 @@ class ControllerTest {
     topology =
         topology
             .with(new TopologyChange.Assign(topology.slots(importer.id()), owner.id(), true))
-            .with(new TopologyChange.Move(0, importer.id()));
+            .with(new TopologyChange.Split(0, importer.id()));
 
     alive.remove(importer.id());
     if (restarts) {
@@ -352,7 +352,7 @@ class ControllerTest {
     }
     run(3);
 
-    assertThat(topology.moves()).containsEntry(0, replica);
+    assertThat(topology.splitSlots()).containsEntry(0, replica);
   }
 
   private void wipe(Node node) {

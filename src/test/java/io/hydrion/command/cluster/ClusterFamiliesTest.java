@@ -213,86 +213,21 @@ class ClusterFamiliesTest {
   }
 
   @Test
-  void migratingSlot_isServedByBothNodes() throws Exception {
+  void slotThatIsMovedByHand_endsUpAsInRedis() throws Exception {
     compare(
         """
-        0 SET {b}1 1
-        0 CLUSTER KEYSLOT b
         1 CLUSTER SETSLOT 3300 IMPORTING ID0
         0 CLUSTER SETSLOT 3300 MIGRATING ID1
-        0 GET {b}1
-        0 GET {b}2
-        0 MGET {b}1 {b}2
-        0 MGET {b}3 {b}2
-        0 SET {b}2 1
-        1 SET {b}2 1
-        1 ASKING
-        1 SET {b}2 1
-        1 GET {b}2
-        1 ASKING
-        1 PING
-        1 GET {b}2
-        1 ASKING
-        1 MGET {b}1 {b}2
-        1 ASKING
-        1 MGET {b}2 {b}2
-        1 ASKING
-        1 MULTI
-        1 GET {b}2
-        1 GET {b}2
-        1 EXEC
-        1 GET {b}2
-        0 CLUSTER SETSLOT 3300 NODE ID1
-        0 MIGRATE 127.0.0.1 PORT1 {b}1 0 5000
-        0 CLUSTER COUNTKEYSINSLOT 3300
-        1 CLUSTER COUNTKEYSINSLOT 3300
         0 CLUSTER GETKEYSINSLOT 3300 10
-        0 GET {b}1
+        1 ASKING
+        1 SET {b}1 1
         1 CLUSTER SETSLOT 3300 NODE ID1
         0 CLUSTER SETSLOT 3300 NODE ID1
         0 GET {b}1
         1 GET {b}1
-        1 DEL {b}1 {b}2
+        1 DEL {b}1
         0 CLUSTER SETSLOT 3300 NODE ID0
         1 CLUSTER SETSLOT 3300 NODE ID0
-        """);
-  }
-
-  /** A script with a loop runs on another thread, and so does a transaction with such a script. */
-  @Test
-  void asking_lastsUntilItsCommandHasEnded() throws Exception {
-    compare(
-        """
-        1 CLUSTER SETSLOT 3300 IMPORTING ID0
-        0 CLUSTER SETSLOT 3300 MIGRATING ID1
-        1 ASKING
-        1 EVAL "while false do end return redis.call('incr', KEYS[1])" 1 b
-        1 GET b
-        1 ASKING
-        1 MULTI
-        1 EVAL "while false do end return redis.call('incr', KEYS[1])" 1 b
-        1 EXEC
-        1 GET b
-        1 ASKING
-        1 BLPOP {b}list 0.01
-        1 GET b
-        1 ASKING
-        1 DEL b
-        """);
-    for (Nodes nodes : List.of(theirs, ours)) {
-      try (RawSocket blocked = new RawSocket(nodes.ports.get(1))) {
-        blocked.call("ASKING");
-        blocked.send("BLPOP", "b", "0");
-        await().until(() -> nodes.call(1, "INFO clients").contains("blocked_clients:1"));
-        nodes.call(1, "ASKING");
-        nodes.call(1, "RPUSH b element");
-        assertThat(blocked.reply(20_000)).contains("element");
-      }
-    }
-    compare(
-        """
-        0 CLUSTER SETSLOT 3300 STABLE
-        1 CLUSTER SETSLOT 3300 STABLE
         """);
   }
 

@@ -176,12 +176,16 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
   }
 
   @Override
-  public long export(BitSet slots, long from, Sink to) throws IOException {
-    return scan(from, stream -> slots.get(slot(stream)), to);
+  public Export export(BitSet slots, Sink to) throws IOException {
+    long[] next = {firstPosition(slots)};
+    return () -> next[0] = scan(next[0], slots, to::accept);
   }
 
-  @Override
-  public synchronized boolean hasAny(int slot) throws IOException {
+  /**
+   * Returns a position before which the event log has no streams of the given slots. This saves
+   * reading the whole log for each move of slots that have none.
+   */
+  private synchronized long firstPosition(BitSet slots) throws IOException {
     EventStore store = events.ifOpen();
     if (store != scannedStore) {
       scannedStore = store;
@@ -189,14 +193,15 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
       used.clear();
     }
     scanned = findSlots(scanned, used);
-    return used.get(slot);
+    return used.intersects(slots) ? 0 : scanned;
   }
 
   @Override
-  public BitSet slots() throws IOException {
-    BitSet slots = new BitSet();
-    findSlots(0, slots);
-    return slots;
+  public BitSet occupied(BitSet slots) throws IOException {
+    BitSet found = new BitSet();
+    findSlots(firstPosition(slots), found);
+    found.and(slots);
+    return found;
   }
 
   private long findSlots(long from, BitSet found) throws IOException {
@@ -211,15 +216,28 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
 
   @Override
   public void drop(BitSet slots, IntPredicate mayDrop) throws IOException {
-    StoreReplication store = new StoreReplication(events.store());
     try {
-      export(slots, 0, records -> store.reset(records, stream -> mayDrop.test(slot(stream))));
+      scan(
+          firstPosition(slots),
+          slots,
+          records ->
+              new StoreReplication(events.store())
+                  .reset(records, stream -> mayDrop.test(slot(stream))));
     } catch (AppendException e) {
       throw new IOException(e.getMessage(), e);
     }
   }
 
-  private long scan(long from, Predicate<byte[]> streams, Sink to) throws IOException {
+  /** Receives batches of event records. */
+  private interface Batches {
+    void accept(byte[] records) throws IOException;
+  }
+
+  private long scan(long from, BitSet slots, Batches to) throws IOException {
+    return scan(from, stream -> slots.get(slot(stream)), to);
+  }
+
+  private long scan(long from, Predicate<byte[]> streams, Batches to) throws IOException {
     if (!events.exists()) {
       return from;
     }

@@ -147,7 +147,7 @@ final class AggregateJob implements QueryJob {
       call.budget.reserve(ROW_BYTES + SearchValue.heapBytes(row));
       rows.add(row);
     }
-    return new ResultPage(rows.size() + matches.skipped(), 0, List.of(), call.isPartial(), rows)
+    return new ResultPage(rows.size() + matches.skipped(), 0, call.isPartial(), rows)
         .addTo(new ArrayList<>());
   }
 

@@ -220,19 +220,6 @@ final class QueryCall {
     return part == null || part.contains(documents.slot(document));
   }
 
-  /**
-   * Returns whether a document's slot is being migrated, so that another node may return the
-   * document too.
-   */
-  boolean isShared(DocumentTable documents, int document) {
-    return part != null && part.isMoving(documents.slot(document));
-  }
-
-  /** Returns whether any slot in this query is being migrated; see {@link #isShared}. */
-  boolean hasSharedSlots() {
-    return part != null && part.hasMovingSlots();
-  }
-
   /** Whether a coordinator will merge the result with those of other nodes. */
   boolean isPart() {
     return part != null;

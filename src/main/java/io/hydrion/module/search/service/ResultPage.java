@@ -2,27 +2,19 @@ package io.hydrion.module.search.service;
 
 import io.hydrion.module.search.aggregate.SearchValue;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
-import java.util.stream.Collectors;
 
 /**
  * A page of query results.
  *
  * @param total the total number of matches
  * @param bestScore the highest score among all matches
- * @param sharedKeys the keys of matches in migrating slots, which another node may have counted too
  * @param isPartial whether a timeout has left matches out
  * @param rows each row holds the key, score, distance and sort key, followed by the requested
  *     values
  */
-record ResultPage(
-    long total,
-    double bestScore,
-    List<SearchValue> sharedKeys,
-    boolean isPartial,
-    List<SearchValue[]> rows) {
+record ResultPage(long total, double bestScore, boolean isPartial, List<SearchValue[]> rows) {
+
   static final int KEY = 0;
   static final int SCORE = 1;
 
@@ -41,7 +33,7 @@ record ResultPage(
         new SearchValue[] {
           SearchValue.of((double) total),
           SearchValue.of(bestScore),
-          new SearchValue.Items(sharedKeys),
+          new SearchValue.Items(List.of()), // unused; keeps the message in its format
           SearchValue.of(rows.size()),
           SearchValue.of(isPartial)
         });
@@ -56,38 +48,19 @@ record ResultPage(
     return index > 0
         ? of(part.subList(end, part.size()), index - 1)
         : new ResultPage(
-            (long) head[0].toNumber(),
-            head[1].toNumber(),
-            ((SearchValue.Items) head[2]).items(),
-            head[4].isTrue(),
-            part.subList(1, end));
+            (long) head[0].toNumber(), head[1].toNumber(), head[4].isTrue(), part.subList(1, end));
   }
 
-  /**
-   * Concatenates result pages without sorting them. If a key appears in two pages, the later one
-   * wins.
-   */
+  /** Concatenates result pages without sorting them. */
   static ResultPage concat(List<ResultPage> pages) {
-    Set<SearchValue> shared = new HashSet<>();
     List<SearchValue[]> rows = new ArrayList<>();
     long total = 0;
     double bestScore = 0;
     for (ResultPage page : pages) {
-      Set<SearchValue> repeated =
-          page.sharedKeys.stream().filter(key -> !shared.add(key)).collect(Collectors.toSet());
-      if (!repeated.isEmpty()) {
-        Set<SearchValue> sent =
-            page.rows.stream()
-                .map(row -> row[KEY])
-                .filter(repeated::contains)
-                .collect(Collectors.toSet());
-        rows.removeIf(row -> sent.contains(row[KEY]));
-      }
       rows.addAll(page.rows);
-      total += page.total - repeated.size();
+      total += page.total;
       bestScore = Math.max(bestScore, page.bestScore);
     }
-    return new ResultPage(
-        total, bestScore, List.of(), pages.stream().anyMatch(ResultPage::isPartial), rows);
+    return new ResultPage(total, bestScore, pages.stream().anyMatch(ResultPage::isPartial), rows);
   }
 }

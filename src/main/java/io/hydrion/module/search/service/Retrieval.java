@@ -130,7 +130,7 @@ final class Retrieval {
    * all matches, or null otherwise.
    */
   private @Nullable IndexField shortlistField(String name) {
-    boolean needsAll = needsScores || query.nearest() != null || call.hasSharedSlots();
+    boolean needsAll = needsScores || query.nearest() != null;
     IndexField field = !needsAll ? call.definition.field(name) : null;
     return field != null && field.type() == IndexField.Type.NUMERIC && hasColumn(field)
         ? field
@@ -186,7 +186,7 @@ final class Retrieval {
     if (options.scorer() == Scorer.BM25STD_NORM && all.bestScore() > 0) {
       rows.forEach(row -> row[SCORE] = SearchValue.of(row[SCORE].toNumber() / all.bestScore()));
     }
-    return new ResultPage(total, all.bestScore(), List.of(), all.isPartial(), rows);
+    return new ResultPage(total, all.bestScore(), all.isPartial(), rows);
   }
 
   private ResultPage page(long offset, long count) {
@@ -210,8 +210,7 @@ final class Retrieval {
       if (lost == 0
           || call.isPartial()
           || (query.nearest() == null && (rows.size() == count || hits.size() == ranking.total))) {
-        return new ResultPage(
-            ranking.total - lost, ranking.bestScore, ranking.sharedKeys, call.isPartial(), rows);
+        return new ResultPage(ranking.total - lost, ranking.bestScore, call.isPartial(), rows);
       }
       budget.release(budget.bytes() - held);
     }
@@ -219,7 +218,6 @@ final class Retrieval {
 
   /** Collects the top N matches of a query, and counts all matches. */
   private final class Ranking {
-    final List<SearchValue> sharedKeys = new ArrayList<>();
     long total;
     double bestScore;
 
@@ -260,9 +258,6 @@ final class Retrieval {
             count > 0 ? sortKey(searcher, segment, document) : SearchValue.None.MISSING;
         if (sortKey == null) {
           continue;
-        } else if (call.isShared(segment.documents(), document)) {
-          sharedKeys.add(new SearchValue.Text(segment.documents().keys().copy(document)));
-          budget.reserve(sharedKeys.getLast().heapBytes());
         }
         total++;
         bestScore = Math.max(bestScore, score);
@@ -338,9 +333,7 @@ final class Retrieval {
    * depends on other matches.
    */
   boolean canStream() {
-    return query.nearest() == null
-        && !call.hasSharedSlots()
-        && !(needsScores && options.scorer() == Scorer.BM25STD_NORM);
+    return query.nearest() == null && !(needsScores && options.scorer() == Scorer.BM25STD_NORM);
   }
 
   /**

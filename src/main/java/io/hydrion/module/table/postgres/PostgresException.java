@@ -91,7 +91,7 @@ final class PostgresException extends RuntimeException {
       case "TIMEOUT" -> CANCELLED;
       case "INDOUBT", "UNCONFIRMED" -> COMPLETION_UNKNOWN;
       case "LOADING", "BUSY", "CLUSTERDOWN", "MASTERDOWN", "TRYAGAIN", "NOREPLICAS" -> UNAVAILABLE;
-      case "MOVED", "ASK" -> "40001"; // serialization_failure: the slot has moved, so try again
+      case "MOVED" -> "40001"; // serialization_failure: the slot has moved, so try again
       case "WRONGTYPE" -> "42809"; // wrong_object_type
       case "BUSYKEY" -> "42P07"; // duplicate_table
       case "OOM" -> "53200"; // out_of_memory

@@ -121,22 +121,13 @@ final class KeySource implements LiveSource {
     }
   }
 
-  /**
-   * Fails up front if a slot is unavailable or migrating. Failing later would waste work, because a
-   * forwarding node retries the command after TRYAGAIN.
-   */
+  /** Fails up front if a slot is unavailable, because failing later would waste work. */
   private void checkSlots(int first, int last) {
     for (int slot = first; nodes != null && slot <= last; slot++) {
       Topology topology = nodes.view().topology();
       Node owner = topology.owner(slot);
       if (owner == null || owner.hasFailed()) {
         throw new CommandError(Errors.CLUSTER_DOWN);
-      } else if (topology.target(slot) != null) {
-        throw new CommandError(
-            "TRYAGAIN Slot "
-                + slot
-                + " is moving. If redis-cli was interrupted while moving it, run redis-cli"
-                + " --cluster fix");
       }
     }
   }

@@ -118,9 +118,6 @@ record ViewChanges(TableService tables) {
   private BooleanSupplier isTable(Request request, byte[] key, Budget budget) {
     Entry entry = new Entry().key(key, 0, key.length, request.keyspace().seed());
     Cluster cluster = tables.sources.cluster();
-    if (cluster != null && cluster.view().topology().target(entry.slot()) != null) {
-      throw new CommandError(MOVING);
-    }
     Node owner = cluster == null ? null : cluster.view().topology().owner(entry.slot());
     if (cluster == null || owner == null || cluster.view().isSelf(owner)) {
       Partition partition =

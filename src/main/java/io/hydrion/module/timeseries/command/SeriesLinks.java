@@ -2,15 +2,12 @@ package io.hydrion.module.timeseries.command;
 
 import static java.util.Objects.requireNonNull;
 
-import io.hydrion.cluster.Cluster;
 import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
-import io.hydrion.module.ModuleContext;
 import io.hydrion.module.timeseries.CompactionRule;
 import io.hydrion.module.timeseries.Sample;
 import io.hydrion.module.timeseries.TimeSeries;
-import io.hydrion.protocol.CommandError;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ValueType;
 import io.hydrion.util.ByteKey;
@@ -24,9 +21,6 @@ import org.jspecify.annotations.Nullable;
  * linked series is locked on first access.
  */
 final class SeriesLinks implements TimeSeries.Destinations {
-  /** The error for a linked series that may be on the other node of a slot migration. */
-  static final String LINK_IS_MOVING = "TRYAGAIN Multiple keys request during rehashing of slot";
-
   /**
    * The fixed part of the limit on how many samples compaction rules may reread to recompute their
    * buckets after one change to a time series. The full limit adds a few times the sample count of
@@ -37,7 +31,6 @@ final class SeriesLinks implements TimeSeries.Destinations {
   private static final long FULL_READS_MAX = 4;
   private static final long STEPS_PER_READ = 4;
 
-  private final ModuleContext context;
   private final Request request;
   private final int argument;
 
@@ -50,8 +43,7 @@ final class SeriesLinks implements TimeSeries.Destinations {
   /** The number of samples that compaction rules have reread to recompute buckets. */
   long samplesRead;
 
-  SeriesLinks(ModuleContext context, Request request, int argument) {
-    this.context = context;
+  SeriesLinks(Request request, int argument) {
     this.request = request;
     this.argument = argument;
   }
@@ -91,13 +83,7 @@ final class SeriesLinks implements TimeSeries.Destinations {
 
   private @Nullable TimeSeries lookUp(ByteKey name) {
     Entry entry = request.locks().linkedKey(name);
-    Cluster cluster = context.cluster();
-    if (!request.db().peek(entry)
-        && !request.isReplaying()
-        && cluster != null
-        && cluster.view().topology().target(entry.slot()) != null) {
-      throw new CommandError(LINK_IS_MOVING);
-    }
+    request.db().peek(entry);
     return at(request, entry);
   }
 

@@ -108,7 +108,7 @@ final class SeriesReadCommands {
     TimeSeries series = SeriesLinks.existing(request, request.readKey(1));
     boolean wantsLatest = request.argc() == 3;
     SeriesArguments.require(!wantsLatest || request.is(2, "latest"), "wrong 3rd argument");
-    Sample latest = wantsLatest ? new SeriesLinks(context, request, 1).latest(series) : null;
+    Sample latest = wantsLatest ? new SeriesLinks(request, 1).latest(series) : null;
     Sample last = latest == null ? series.last() : latest;
     if (last != null) {
       SeriesReplies.sample(last.time(), last.value(), out);
@@ -121,7 +121,7 @@ final class SeriesReadCommands {
     requireArity(request, request.argc() <= 3);
     TimeSeries series = SeriesLinks.existing(request, request.readKey(1));
     boolean isDebug = request.argc() == 3 && request.is(2, "debug");
-    SeriesLinks links = new SeriesLinks(context, request, 1);
+    SeriesLinks links = new SeriesLinks(request, 1);
     ByteKey source = links.source(series) == null ? null : series.source();
     List<CompactionRule> rules = links.rules(series);
     SeriesOptions options = series.options();
@@ -210,8 +210,7 @@ final class SeriesReadCommands {
   }
 
   private SampleView view(Request request, int key, TimeSeries series, RangeArguments arguments) {
-    Sample latest =
-        arguments.wantsLatest ? new SeriesLinks(context, request, key).latest(series) : null;
+    Sample latest = arguments.wantsLatest ? new SeriesLinks(request, key).latest(series) : null;
     return arguments.query.view(series, latest);
   }
 

@@ -186,7 +186,6 @@ public final class SeriesSearch {
     Consumer<Match> to =
         match -> {
           budget.reserve(MATCH_BYTES + 2L * (match.key.length() + match.labels.packed().length));
-          // A migrating key may be reported by two nodes. Keep the later reply, which is newer.
           matches.put(match.key, match);
         };
     if (fanOut != null) {
@@ -271,7 +270,7 @@ public final class SeriesSearch {
    * Passes a key's time series to the consumer, if it exists, has not expired and is in a slot that
    * this search covers. The caller holds the key's shard lock.
    */
-  private boolean withSeries(ByteKey key, Consumer<TimeSeries> to) {
+  private void withSeries(ByteKey key, Consumer<TimeSeries> to) {
     Entry entry = new Entry().key(key.bytes(), 0, key.bytes().length, keyspace.seed());
     Partition partition =
         (part == null || part.contains(entry.slot()))
@@ -283,10 +282,8 @@ public final class SeriesSearch {
           && (!found.hasExpiry() || found.expireAt() > clock.getAsLong())
           && SeriesLinks.isSeries(found)) {
         partition.withValue(found, (in, whole) -> to.accept((TimeSeries) in.object(whole)));
-        return true;
       }
     }
-    return false;
   }
 
   /** One attempt to read a batch of series while holding a given set of shard locks. */
@@ -318,8 +315,8 @@ public final class SeriesSearch {
               CompactionRule rule = source.rule(key);
               latest[0] = rule != null ? rule.latest(source) : null;
             };
-        if (missing == 0 && !withSeries(name, readLatest) && part != null && part.isMoving(slot)) {
-          throw new CommandError(SeriesLinks.LINK_IS_MOVING);
+        if (missing == 0) {
+          withSeries(name, readLatest);
         }
       }
       captured.add(new Captured(key, series.labels(), reading.capture(series, latest[0])));

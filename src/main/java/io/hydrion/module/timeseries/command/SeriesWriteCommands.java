@@ -136,7 +136,7 @@ final class SeriesWriteCommands {
     int override = option(request, 4, "on_duplicate");
     DuplicatePolicy policy =
         override < 0 ? series.options().policy() : SeriesArguments.policy(request, override + 1);
-    if (!add(new SeriesLinks(context, request, 1), entry, series, time, value, policy)) {
+    if (!add(new SeriesLinks(request, 1), entry, series, time, value, policy)) {
       time = series.lastTime();
     } else if (request.is(2, "*")) {
       Effects effect =
@@ -184,7 +184,7 @@ final class SeriesWriteCommands {
   private TimeSeries createWith(
       Request request, Entry entry, int options, long time, double value) {
     TimeSeries series = SeriesArguments.newSeries(request, options);
-    series.add(time, value, DuplicatePolicy.LAST, new SeriesLinks(context, request, 1));
+    series.add(time, value, DuplicatePolicy.LAST, new SeriesLinks(request, 1));
     request.db().setObject(entry, series, Partition.NEVER);
     // Send a key change notification so that the LabelIndex learns of the new series. The index
     // ignores the notification for an added sample.
@@ -226,14 +226,14 @@ final class SeriesWriteCommands {
         !sourceKey.equals(destinationKey),
         "the source key and destination key should be different");
     TimeSeries source = SeriesLinks.existing(request, request.writeKey(1));
-    SeriesLinks ofSource = new SeriesLinks(context, request, 1);
+    SeriesLinks ofSource = new SeriesLinks(request, 1);
     require(ofSource.source(source) == null, "the source key already has a source rule");
     String excess = TimeSeries.checkLimits(ofSource.rules(source), aggregator);
     if (excess != null) {
       throw error(excess);
     }
     TimeSeries destination = SeriesLinks.existing(request, request.writeKey(2));
-    SeriesLinks ofDestination = new SeriesLinks(context, request, 2);
+    SeriesLinks ofDestination = new SeriesLinks(request, 2);
     require(
         ofDestination.rules(destination).isEmpty(), "the destination key already has a dst rule");
     require(
@@ -253,7 +253,7 @@ final class SeriesWriteCommands {
     long from = SeriesArguments.bound(request, 2, false);
     long to = SeriesArguments.bound(request, 3, true);
     Entry entry = request.writeKey(1);
-    SeriesLinks links = new SeriesLinks(context, request, 1);
+    SeriesLinks links = new SeriesLinks(request, 1);
     long deleted = SeriesLinks.existing(request, entry).delete(from, to, links);
     require(
         deleted >= 0,
@@ -297,7 +297,7 @@ final class SeriesWriteCommands {
     } else if (Double.isNaN(series.lastValue())) {
       throw error("cannot increment/decrement NaN value");
     } else if (add(
-        new SeriesLinks(context, request, 1),
+        new SeriesLinks(request, 1),
         entry,
         series,
         time,
@@ -327,7 +327,7 @@ final class SeriesWriteCommands {
     out.array(count);
     long readsLeft = request.isCopying() ? Long.MAX_VALUE : READS_FREE + READS_PER_SAMPLE * count;
     for (int i = 0; i < count; i++) {
-      SeriesLinks links = new SeriesLinks(context, request, 1 + 3 * i);
+      SeriesLinks links = new SeriesLinks(request, 1 + 3 * i);
       times[i] = addOne(request, 1 + 3 * i, links, readsLeft > 0, out);
       readsLeft -= links.samplesRead;
       added += times[i] < 0 ? 0 : 1;

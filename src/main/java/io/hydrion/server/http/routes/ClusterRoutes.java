@@ -102,10 +102,12 @@ public final class ClusterRoutes implements Routes {
   /** How many slots are on their way from one node to another. */
   private static JsonArray moves(Topology topology) {
     Map<List<String>, Integer> counts = new LinkedHashMap<>();
-    for (Map.Entry<Integer, String> move : topology.moves().entrySet()) {
-      Node owner = topology.owner(move.getKey());
-      if (owner != null) {
-        counts.merge(List.of(owner.id(), move.getValue()), 1, Integer::sum);
+    for (Node target : topology.nodes()) {
+      for (int slot : topology.copies(target.id()).incoming().stream().toArray()) {
+        Node owner = topology.owner(slot);
+        if (owner != null) {
+          counts.merge(List.of(owner.id(), target.id()), 1, Integer::sum);
+        }
       }
     }
     JsonArray moves = new JsonArray();

@@ -2,7 +2,6 @@ package io.hydrion.cluster.migration;
 
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
-import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.Heap;
 import io.hydrion.store.Entry;
@@ -14,11 +13,9 @@ import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.BitSet;
 import java.util.function.IntPredicate;
 
-/**
- * Removes the keys of slots that another node of the cluster has, in steps that hold a shard's lock
- * for a few dozen keys. Belongs to one thread.
- */
-public final class SlotRemoval {
+/** The keys of slots, in all databases. */
+record SlotKeys(MigrationContext server) implements SlotContents {
+  /** Keys are dropped in steps, each of which holds a shard's lock for about this many. */
   private static final int KEYS_PER_STEP = 64;
 
   /**
@@ -27,28 +24,38 @@ public final class SlotRemoval {
    */
   private static final int COPIED_MAX = Heap.UNCHECKED_MAX;
 
-  private final CommandExecutor executor;
-  private final Keyspace keyspace;
-  private final Worker worker;
-
-  public SlotRemoval(ServerContext context, CommandExecutor executor) {
-    this.executor = executor;
-    keyspace = context.keyspace();
-    worker = new Worker(context);
+  @Override
+  public BitSet occupied(BitSet slots) {
+    BitSet found = new BitSet();
+    slots.stream()
+        .filter(slot -> server.context().keyspace().slotSize(slot) > 0)
+        .forEach(found::set);
+    return found;
   }
 
-  /** Removes all keys of some slots, as long as a condition holds for the slot. */
-  public void removeAll(BitSet slots, IntPredicate isUnwanted) {
-    for (int slot = slots.nextSetBit(0); slot >= 0; slot = slots.nextSetBit(slot + 1)) {
-      for (int database = 0; database < keyspace.databases(); database++) {
-        long cursor = 0;
-        while (keyspace.slotSize(database, slot) > 0 && isUnwanted.test(slot)) {
-          cursor = removeSome(database, slot, cursor);
-          // Yield between deletion batches, so that clients on a single-core machine do not wait
-          // for a whole OS time slice.
-          Thread.yield();
+  @Override
+  public KeyExport export(BitSet slots, Sink to) {
+    return new KeyExport(server, slots, to);
+  }
+
+  @Override
+  public void drop(BitSet slots, IntPredicate mayDrop) {
+    Keyspace keyspace = server.context().keyspace();
+    Worker worker = new Worker(server.context());
+    try {
+      for (int slot = slots.nextSetBit(0); slot >= 0; slot = slots.nextSetBit(slot + 1)) {
+        for (int database = 0; database < keyspace.databases(); database++) {
+          long cursor = 0;
+          while (keyspace.slotSize(database, slot) > 0 && mayDrop.test(slot)) {
+            cursor = removeSome(worker, database, slot, cursor, mayDrop);
+            // Yield between deletion batches, so that clients on a single-core machine do not wait
+            // for a whole OS time slice.
+            Thread.yield();
+          }
         }
       }
+    } finally {
+      worker.retire();
     }
   }
 
@@ -56,7 +63,10 @@ public final class SlotRemoval {
    * Removes one batch of a slot's keys. Returns a cursor, so that the next batch does not rescan
    * the emptied buckets.
    */
-  private long removeSome(int database, int slot, long cursor) {
+  private long removeSome(
+      Worker worker, int database, int slot, long cursor, IntPredicate mayDrop) {
+    Keyspace keyspace = server.context().keyspace();
+    CommandExecutor executor = server.executor();
     Shard shard = keyspace.shardOfSlot(slot);
     NameBatch keys = new NameBatch();
     LongArrayList uncopied = new LongArrayList();
@@ -64,7 +74,7 @@ public final class SlotRemoval {
     executor.begin(worker, shard.index());
     try {
       Partition partition = shard.partition(database);
-      if (partition == null || partition.slotSize(slot) == 0) {
+      if (partition == null || partition.slotSize(slot) == 0 || !mayDrop.test(slot)) {
         return 0;
       }
       Entry entry = new Entry();
@@ -107,10 +117,5 @@ public final class SlotRemoval {
     }
     executor.settle(worker);
     return cursor;
-  }
-
-  /** Releases the worker. Its statistics remain in the server's totals. */
-  public void close() {
-    worker.retire();
   }
 }

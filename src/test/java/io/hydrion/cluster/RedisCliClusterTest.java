@@ -1,0 +1,152 @@
+package io.hydrion.cluster;
+
+import static io.hydrion.cluster.TwoNodes.AWAIT_TIMEOUT;
+import static io.hydrion.cluster.TwoNodes.awaitReply;
+import static io.hydrion.cluster.TwoNodes.call;
+import static io.hydrion.cluster.TwoNodes.id;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.testing.Nightly;
+import io.hydrion.testing.Program;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import redis.clients.jedis.HostAndPort;
+import redis.clients.jedis.RedisClusterClient;
+
+/** Manages a cluster with {@code redis-cli --cluster} of Redis 7 and 8, while a client writes. */
+@Nightly
+@Timeout(600)
+class RedisCliClusterTest extends RealNodes {
+  private static final int KEYS = 5000;
+
+  private final AtomicInteger written = new AtomicInteger();
+  private volatile boolean isDone;
+  private Program cli = Program.REDIS_CLI;
+
+  RedisCliClusterTest() {
+    super("cluster-rebalance", "no", "cluster-node-timeout", "15000", "appendonly", "yes");
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"REDIS_CLI", "SYSTEM_REDIS_CLI"})
+  void allSubcommands_loseNoWrite_alsoWhenTheyAreInterrupted(Program program) throws Exception {
+    cli = program;
+    Hydrion first = start("first");
+    String at = address(first);
+    succeed("create " + at + " " + address(start("second")) + " " + address(start("third")));
+    servers.forEach(node -> awaitReply(node, "CLUSTER INFO", "cluster_state:ok"));
+    try (RedisClusterClient client =
+        RedisClusterClient.builder()
+            .nodes(Set.of(new HostAndPort("127.0.0.1", first.port())))
+            .maxAttempts(20)
+            .build()) {
+      FutureTask<Void> writer = new FutureTask<>(() -> write(client), null);
+      Thread.ofPlatform().start(writer);
+      try {
+        await().atMost(AWAIT_TIMEOUT).until(() -> written.get() > KEYS);
+        manage(first);
+      } finally {
+        isDone = true;
+        writer.get();
+      }
+      for (int key = 0; key < KEYS; key++) {
+        assertThat(client.get("key" + key)).isEqualTo("" + Math.ceilDiv(written.get() - key, KEYS));
+      }
+    }
+    assertThat(servers.stream().limit(3).mapToLong(node -> node.store().size()).sum())
+        .isEqualTo(KEYS);
+  }
+
+  /** Increments the keys in turn. Any error, and any lost or repeated increment, ends that. */
+  private void write(RedisClusterClient client) {
+    for (int i = 0; !isDone; i = written.incrementAndGet()) {
+      assertThat(client.incr("key" + i % KEYS)).isEqualTo(i / KEYS + 1);
+    }
+  }
+
+  private void manage(Hydrion first) throws Exception {
+    String at = address(first);
+    Hydrion added = start("added");
+    succeed("add-node " + address(added) + " " + at);
+    servers.forEach(node -> awaitReply(node, "CLUSTER INFO", "cluster_known_nodes:4", ":ok"));
+
+    String reshard =
+        "reshard %s --cluster-from %s --cluster-to %s --cluster-slots "
+            .formatted(at, id(first), id(added));
+    interrupt(reshard + 1000, first);
+    succeed(reshard + 50);
+
+    String rebalance = "rebalance " + at + " --cluster-threshold 0.01";
+    interrupt(rebalance + " --cluster-use-empty-masters", servers.get(1));
+
+    int free = 16383;
+    while (!call(servers.get(2), "CLUSTER COUNTKEYSINSLOT " + free).equals("0")) {
+      free--;
+    }
+    // The other slots stay in use while this one has no owner.
+    servers.forEach(node -> call(node, "CONFIG SET cluster-require-full-coverage no"));
+    assertThat(call(first, "CLUSTER DELSLOTS " + free)).isEqualTo("OK");
+    servers.forEach(node -> awaitReply(node, "CLUSTER INFO", "cluster_slots_assigned:16383"));
+    assertThat(succeed("fix " + at)).contains("Covering slot " + free);
+    servers.forEach(node -> awaitReply(node, "CLUSTER INFO", "cluster_slots_assigned:16384"));
+
+    succeed(rebalance + " --cluster-weight " + id(added) + "=0");
+    succeed("del-node " + at + " " + id(added));
+    awaitReply(first, "CLUSTER INFO", "cluster_known_nodes:3");
+    assertThat(succeed("check " + at)).contains("All 16384 slots covered");
+  }
+
+  /**
+   * Kills the tool once a node has given away a few slots, and checks that nothing is left open.
+   */
+  private void interrupt(String arguments, Hydrion source) throws Exception {
+    int before = movesDone(source);
+    Process process = launch(arguments);
+    try {
+      await().atMost(AWAIT_TIMEOUT).until(() -> movesDone(source) >= before + 10);
+    } finally {
+      process.destroyForcibly().waitFor();
+    }
+    servers.forEach(node -> awaitReply(node, "CLUSTER MOVES", "arriving:0", "leaving:0"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> launch("check " + address(source)).waitFor() == 0);
+    assertThat(succeed("fix " + address(source))).doesNotContain("Fixing");
+  }
+
+  private static int movesDone(Hydrion node) {
+    String moves = call(node, "CLUSTER MOVES");
+    return Integer.parseInt(moves.replaceAll("(?s).*moves_done:(\\d+).*", "$1"));
+  }
+
+  private static String address(Hydrion node) {
+    return "127.0.0.1:" + node.port();
+  }
+
+  private Process launch(String arguments) throws IOException {
+    List<String> all = new ArrayList<>(List.of("--cluster-yes", "--cluster"));
+    all.addAll(List.of(arguments.split(" ")));
+    Path answer = Files.writeString(directory.resolve("answer"), "yes\n"); // fix always asks
+    return cli.command(all)
+        .redirectInput(answer.toFile())
+        .redirectErrorStream(true)
+        .redirectOutput(directory.resolve("output").toFile())
+        .start();
+  }
+
+  private String succeed(String arguments) throws Exception {
+    int status = launch(arguments).waitFor();
+    String output = Files.readString(directory.resolve("output"));
+    assertThat(status).as("%s: %s", arguments, output).isZero();
+    return output;
+  }
+}
