@@ -43,6 +43,7 @@ public final class NodeProblems {
                 replication.quarantine().problem(),
                 brokenLink(),
                 importMode(),
+                cluster.libraries().problem(),
                 splitSlot())
             .filter(Objects::nonNull);
     return Stream.concat(own, cluster.stores().problems().stream()).toList();
@@ -63,7 +64,10 @@ public final class NodeProblems {
   private @Nullable String brokenLink() {
     PrimaryLink link = replication.link();
     PrimaryLink.Failure failure = link != null ? link.failure() : null;
-    return link != null && failure != null && hasLasted(failure.sinceMillis())
+    return link != null
+            && failure != null
+            && !cluster.view().hasLeft()
+            && hasLasted(failure.sinceMillis())
         ? "cannot follow its primary %s, and keeps trying. The last error is: %s"
             .formatted(Addresses.text(link.host(), link.port()), failure.reason())
         : null;

@@ -22,7 +22,6 @@ import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
 import io.hydrion.persistence.rdb.RdbToCommands;
 import io.hydrion.persistence.rdb.RdbWriter;
 import io.hydrion.persistence.snapshot.Snapshot;
-import io.hydrion.protocol.RespWriter;
 import io.hydrion.script.Functions;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
@@ -517,19 +516,6 @@ public final class SnapshotService {
       write(newSnapshot(null, Snapshot.Purpose.TRANSFER, atMoment), to, false, rest);
     } finally {
       copies.release();
-    }
-  }
-
-  /** Writes commands that load the function libraries, in place of those with the same names. */
-  public void writeFunctions(Disk.Output to) throws IOException {
-    for (byte[] code : functions.codes()) {
-      RespWriter command = new RespWriter();
-      command.array(4);
-      command.bulk("FUNCTION");
-      command.bulk("LOAD");
-      command.bulk("REPLACE");
-      command.bulk(code);
-      to.write(command.bytes(), 0, command.length());
     }
   }
 

@@ -417,10 +417,10 @@ class ClusterSafetyTest extends TwoNodes {
         "redis.call('decr', KEYS[1])"
             + " repeat until redis.call('cluster', 'info'):find(ARGV[1])"
             + " return redis.call('incr', KEYS[2])";
-    String epoch = "cluster_current_epoch:" + (authority.topology().epoch() + 1);
     try (Jedis client = connect(first)) {
       client.functionLoad(
           "#!lua name=lib\nredis.register_function('f', function(KEYS, ARGV) " + script + " end)");
+      String epoch = "cluster_current_epoch:" + (authority.topology().epoch() + 1);
       List<String> keys = List.of("{b}x", "{b}y");
       Supplier<Object> transfer =
           switch (how) {

@@ -69,14 +69,6 @@ final class KeyExport implements SlotContents.Export {
     }
   }
 
-  /** Sends the function libraries at the first call, and again whenever they have changed. */
-  void sendNewLibraries() throws IOException {
-    if (filter.takeNewLibraries()) {
-      server.snapshots().writeFunctions(sender);
-      sender.flush();
-    }
-  }
-
   @Override
   public boolean isBehind() {
     return changes == null || changes.behind() > CLOSE_BYTES;

@@ -185,12 +185,8 @@ public final class SlotExport {
 
   private void copy() throws IOException {
     try (SlotContents.Export events = server.streams().export(slots, sink(Kind.EVENTS));
-        KeyExport keys = server.keys().export(slots, sink(Kind.COMMANDS))) {
-      // Clients load no function libraries on a node without slots.
-      List<SlotContents.Export> exports =
-          server.cluster().view().topology().hasSlots(to)
-              ? List.of(events, keys)
-              : List.of(events, keys, keys::sendNewLibraries);
+        SlotContents.Export keys = server.keys().export(slots, sink(Kind.COMMANDS))) {
+      List<SlotContents.Export> exports = List.of(events, keys);
       send(exports);
       state = State.CATCHING_UP;
       catchUp(exports);

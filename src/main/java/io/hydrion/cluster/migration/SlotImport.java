@@ -155,7 +155,7 @@ final class SlotImport {
         }
       }
       case DROP -> end(false);
-      case CEDE, SUCCEED, LEARN, STREAM, STORES, PROBE, RUNNING ->
+      case CEDE, SUCCEED, LEARN, STREAM, LIBRARIES, STORES, PROBE, RUNNING ->
           throw new IOException("not a slot migration message");
     }
   }

@@ -34,7 +34,7 @@ record SlotKeys(MigrationContext server) implements SlotContents {
   }
 
   @Override
-  public KeyExport export(BitSet slots, Sink to) {
+  public Export export(BitSet slots, Sink to) {
     return new KeyExport(server, slots, to);
   }
 

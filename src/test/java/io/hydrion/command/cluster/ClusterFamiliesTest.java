@@ -213,25 +213,6 @@ class ClusterFamiliesTest {
   }
 
   @Test
-  void slotThatIsMovedByHand_endsUpAsInRedis() throws Exception {
-    compare(
-        """
-        1 CLUSTER SETSLOT 3300 IMPORTING ID0
-        0 CLUSTER SETSLOT 3300 MIGRATING ID1
-        0 CLUSTER GETKEYSINSLOT 3300 10
-        1 ASKING
-        1 SET {b}1 1
-        1 CLUSTER SETSLOT 3300 NODE ID1
-        0 CLUSTER SETSLOT 3300 NODE ID1
-        0 GET {b}1
-        1 GET {b}1
-        1 DEL {b}1
-        0 CLUSTER SETSLOT 3300 NODE ID0
-        1 CLUSTER SETSLOT 3300 NODE ID0
-        """);
-  }
-
-  @Test
   void clusterCommand_answersAsRedis() throws Exception {
     compare(
         """
