@@ -22,7 +22,6 @@ import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
 import io.hydrion.persistence.rdb.RdbToCommands;
 import io.hydrion.persistence.rdb.RdbWriter;
 import io.hydrion.persistence.snapshot.Snapshot;
-import io.hydrion.protocol.RespWriter;
 import io.hydrion.script.Functions;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
@@ -439,14 +438,19 @@ public final class SnapshotService {
     }
   }
 
+  /** Reads an RDB file. */
+  public interface Reader {
+    void read(RdbToCommands.Source rdb) throws IOException;
+  }
+
   /**
-   * Writes commands that recreate the current keys of the given slots. The snapshot is spooled to a
-   * file, so that a slow receiver does not block clients.
+   * Passes a snapshot of the keys of the given slots to a reader. The snapshot is spooled to a
+   * file, so that a slow reader does not block clients.
    *
    * @param atMoment runs at the instant of the snapshot, while all writes are blocked
    * @param isAborted polled repeatedly; true makes this method fail
    */
-  public void writeSlots(BitSet slots, Runnable atMoment, Disk.Output to, BooleanSupplier isAborted)
+  public void readSlots(BitSet slots, Runnable atMoment, Reader reader, BooleanSupplier isAborted)
       throws IOException {
     acquireCopy(isAborted);
     Path file = settings.resolve("temp-slots-" + runId + "-" + slots.nextSetBit(0) + ".rdb");
@@ -454,9 +458,7 @@ public final class SnapshotService {
     copyFiles.put(token, file);
     try {
       writeKeys(newSnapshot(slots, Snapshot.Purpose.TRANSFER, atMoment), file);
-      try (Disk.Input input = disk.open(file)) {
-        RdbToCommands.convert(input, to, -1, isAborted);
-      }
+      reader.read(() -> disk.open(file));
     } finally {
       deleteQuietly(file);
       copyFiles.remove(token);
@@ -514,19 +516,6 @@ public final class SnapshotService {
       write(newSnapshot(null, Snapshot.Purpose.TRANSFER, atMoment), to, false, rest);
     } finally {
       copies.release();
-    }
-  }
-
-  /** Writes commands that load the function libraries, in place of those with the same names. */
-  public void writeFunctions(Disk.Output to) throws IOException {
-    for (byte[] code : functions.codes()) {
-      RespWriter command = new RespWriter();
-      command.array(4);
-      command.bulk("FUNCTION");
-      command.bulk("LOAD");
-      command.bulk("REPLACE");
-      command.bulk(code);
-      to.write(command.bytes(), 0, command.length());
     }
   }
 
@@ -700,9 +689,8 @@ public final class SnapshotService {
     boolean worked = false;
     try {
       disk.delete(to);
-      try (Disk.Input input = disk.open(rdb);
-          Disk.Output output = disk.create(to)) {
-        RdbToCommands.convert(input, output, logTimestamp(), snapshot::isAborted);
+      try (Disk.Output output = disk.create(to)) {
+        RdbToCommands.convert(() -> disk.open(rdb), output, logTimestamp(), snapshot::isAborted);
         output.sync();
       }
       worked = true;

@@ -161,7 +161,9 @@ public final class SimulatedSockets {
       if (server != null) {
         SimulatedSockets other = server.sockets;
         out.send(
-            () -> other.busLoop.execute(() -> reply(other.answer(id, recipient, kind, body), answer)));
+            () ->
+                other.busLoop.execute(
+                    () -> reply(other.answer(id, recipient, kind, body), answer)));
       }
       return answer;
     }
@@ -183,7 +185,8 @@ public final class SimulatedSockets {
     }
   }
 
-  private CompletableFuture<byte[]> answer(String sender, String recipient, Kind kind, byte[] question) {
+  private CompletableFuture<byte[]> answer(
+      String sender, String recipient, Kind kind, byte[] question) {
     ClusterBus.PeerService service = id.startsWith(recipient) ? services.get(kind) : null;
     return service == null
         ? CompletableFuture.failedFuture(new IOException("not served here: " + kind))
