@@ -24,7 +24,8 @@ import org.apache.logging.log4j.Logger;
  *
  * <ul>
  *   <li>Rebalancing ends, and a move that a fault has stopped succeeds when it is repeated.
- *   <li>No node keeps a key or an event of a slot that its cluster shard does not own.
+ *   <li>No node keeps a key of a slot that its cluster shard does not own. Events stay as hidden
+ *       copies, which {@link ValueModel} must never see.
  * </ul>
  */
 final class Resharding {
@@ -78,7 +79,7 @@ final class Resharding {
         () -> "Rebalancing does not end: " + cluster.state());
     require(
         cluster.awaitSlowly(() -> leftovers().isEmpty(), CLEANUP_MILLIS_MAX),
-        () -> "Nodes keep data of other nodes' slots: " + leftovers());
+        () -> "Nodes keep keys of other nodes' slots: " + leftovers());
   }
 
   private boolean isBalanced() {
@@ -95,7 +96,7 @@ final class Resharding {
   private List<String> leftovers() {
     List<String> found = new ArrayList<>();
     for (Node listed : cluster.topology().nodes()) {
-      BitSet slots = cluster.nodeOf(listed).slotsWithData();
+      BitSet slots = cluster.nodeOf(listed).slotsWithKeys();
       slots.andNot(cluster.topology().slots(listed.isPrimary() ? listed.id() : listed.primary()));
       if (!slots.isEmpty()) {
         found.add(listed.info().host() + " " + slots);

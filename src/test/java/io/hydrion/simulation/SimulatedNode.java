@@ -221,8 +221,8 @@ final class SimulatedNode {
             .isEmpty();
   }
 
-  /** Returns the slots in which this node has keys or events. */
-  BitSet slotsWithData() {
+  /** Returns the slots in which this node has keys. */
+  BitSet slotsWithKeys() {
     BitSet slots = new BitSet();
     if (server != null) {
       Keyspace keyspace = server.engine().context().keyspace();

@@ -32,7 +32,7 @@ public record ScatterPolicy(Target target, Merge merge) {
      */
     PRIMARIES_AFTER_WRITES,
 
-    /** The command goes to every node that needs the client's scripts or functions. */
+    /** The command goes to every node that may run the client's scripts. */
     SCRIPT_NODES,
 
     /** Each call goes to the owner of the slot that its cursor has reached. */
