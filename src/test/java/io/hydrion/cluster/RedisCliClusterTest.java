@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import redis.clients.jedis.HostAndPort;
+import redis.clients.jedis.Jedis;
 import redis.clients.jedis.RedisClusterClient;
 
 /** Manages a cluster with {@code redis-cli --cluster} of Redis 7 and 8, while a client writes. */
@@ -78,6 +79,10 @@ class RedisCliClusterTest extends RealNodes {
   private void manage(Hydrion first) throws Exception {
     String at = address(first);
     Hydrion added = start("added");
+    try (Jedis client = TwoNodes.direct(first)) {
+      client.functionLoad("#!lua name=lib\nredis.register_function('f', function() return 7 end)");
+    }
+    awaitReply(added, "FUNCTION LIST", "[]");
     succeed("add-node " + address(added) + " " + at);
     servers.forEach(node -> awaitReply(node, "CLUSTER INFO", "cluster_known_nodes:4", ":ok"));
 
@@ -86,6 +91,7 @@ class RedisCliClusterTest extends RealNodes {
             .formatted(at, id(first), id(added));
     interrupt(reshard + 1000, first);
     succeed(reshard + 50);
+    assertThat(call(added, "FCALL f 0")).isEqualTo("7");
 
     String rebalance = "rebalance " + at + " --cluster-threshold 0.01";
     interrupt(rebalance + " --cluster-use-empty-masters", servers.get(1));

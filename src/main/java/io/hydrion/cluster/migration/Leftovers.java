@@ -60,18 +60,6 @@ final class Leftovers {
   }
 
   /**
-   * Whether this node must remove stale keys before it may serve the given slots: those in these
-   * slots, and all others too if it has no slots yet.
-   */
-  static boolean delays(MigrationContext server, BitSet slots) {
-    Topology topology = server.cluster().view().topology();
-    String id = server.cluster().id();
-    boolean isFirst = !topology.hasSlots(id);
-    BitSet stale = server.keys().occupied(topology.copies(id).stale());
-    return isFirst ? !stale.isEmpty() : stale.intersects(slots);
-  }
-
-  /**
    * Drops the keys of the given slots, and the events of unfinished imports, once the cluster has
    * agreed that the slots will not be handed over to this node.
    *

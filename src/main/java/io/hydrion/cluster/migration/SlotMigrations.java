@@ -275,7 +275,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
    * @return the error reply; null on success
    */
   public @Nullable String claim(BitSet slots) {
-    return Leftovers.delays(server, slots)
+    BitSet stale = server.keys().occupied(cluster.view().topology().copies(cluster.id()).stale());
+    return stale.intersects(slots)
         ? "TRYAGAIN The target node is still removing outdated keys"
         : cluster.change(new TopologyChange.Assign(slots, cluster.id(), true));
   }
@@ -447,7 +448,6 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     SlotExport leaving = export;
     if ((leaving != null && leaving.slots().intersects(slots))
         || sweeping.intersects(slots)
-        || Leftovers.delays(server, new BitSet())
         || imports.size() >= ARRIVALS_MAX
         || imports.values().stream().anyMatch(other -> other.slots().intersects(slots))) {
       throw new IOException(BUSY);

@@ -14,7 +14,6 @@ import io.hydrion.memory.OwnedBytes;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.ScatterPolicy.Merge;
 import io.hydrion.protocol.spec.ScatterPolicy.Target;
 import io.hydrion.util.Bytes;
@@ -74,7 +73,7 @@ public final class ScatterGather {
     return switch (request.command().scatter().target()) {
       case ONE_NODE, KEY_OWNERS, KEY_OWNERS_IF_ALLOWED -> false;
       case PRIMARIES, CURSOR_OWNER -> true;
-      case SCRIPT_NODES -> needsAllShards(request) || !request.session().isInTransaction();
+      case SCRIPT_NODES -> !request.session().isInTransaction();
       case PRIMARIES_AFTER_WRITES ->
           !request.session().isInTransaction()
               && request.session().cluster().forwarding() instanceof Forwarder f
@@ -82,15 +81,10 @@ public final class ScatterGather {
     };
   }
 
-  /**
-   * Whether a command is wrong unless it covers every slot: it reads or deletes all keys, or
-   * changes the function libraries.
-   */
+  /** Whether a command is wrong unless it covers every slot: it reads or deletes all keys. */
   public static boolean needsAllShards(Request request) {
     Target target = request.command().scatter().target();
-    return target == Target.PRIMARIES
-        || target == Target.CURSOR_OWNER
-        || (target == Target.SCRIPT_NODES && request.command().has(CommandFlags.WRITE));
+    return target == Target.PRIMARIES || target == Target.CURSOR_OWNER;
   }
 
   /**
@@ -157,7 +151,7 @@ public final class ScatterGather {
     } else if (!isSplitByKey(target, true)) {
       byte[] command = command(request, i -> request.copy(i));
       List<Node> nodes =
-          target == Target.SCRIPT_NODES ? nodesNeedingCode(view, request) : topology.slotOwners();
+          target == Target.SCRIPT_NODES ? nodesWithScripts(view) : topology.slotOwners();
       Gathering gathering =
           new Gathering(forwarder, nodes.size(), new int[0], merge, isWrite, then);
       for (int i = 0; i < nodes.size(); i++) {
@@ -317,21 +311,15 @@ public final class ScatterGather {
   }
 
   /**
-   * Returns the nodes to which a SCRIPT or FUNCTION command is sent. Functions must reach every
-   * primary with slots, whereas clients resend a missing script. Scripts also go to this node, even
+   * Returns the nodes to which a SCRIPT command is sent: the running primaries, and this node even
    * if it is a replica, because keyless scripts run locally.
    */
-  private static List<Node> nodesNeedingCode(TopologyView view, Request request) {
-    boolean isFunction = request.command().has(CommandFlags.WRITE);
-    List<Node> serving = view.topology().slotOwners();
+  private static List<Node> nodesWithScripts(TopologyView view) {
     List<Node> nodes =
         view.topology().nodes().stream()
-            .filter(
-                node ->
-                    (node.isPrimary() && !node.hasFailed())
-                        || (isFunction ? serving.contains(node) : view.isSelf(node)))
+            .filter(node -> (node.isPrimary() && !node.hasFailed()) || view.isSelf(node))
             .toList();
-    return nodes.isEmpty() ? serving : nodes;
+    return nodes.isEmpty() ? view.topology().slotOwners() : nodes;
   }
 
   private static byte[] command(Request request, Function<Integer, byte[]> words) {
