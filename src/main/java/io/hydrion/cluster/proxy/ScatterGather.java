@@ -151,7 +151,7 @@ public final class ScatterGather {
     } else if (!isSplitByKey(target, true)) {
       byte[] command = command(request, i -> request.copy(i));
       List<Node> nodes =
-          target == Target.SCRIPT_NODES ? nodesNeedingCode(view) : topology.slotOwners();
+          target == Target.SCRIPT_NODES ? nodesWithScripts(view) : topology.slotOwners();
       Gathering gathering =
           new Gathering(forwarder, nodes.size(), new int[0], merge, isWrite, then);
       for (int i = 0; i < nodes.size(); i++) {
@@ -311,10 +311,10 @@ public final class ScatterGather {
   }
 
   /**
-   * Returns the nodes to which a SCRIPT command is sent: the live primaries, since clients resend a
-   * missing script, and this node, which runs scripts without keys.
+   * Returns the nodes to which a SCRIPT command is sent: the running primaries, and this node even
+   * if it is a replica, because keyless scripts run locally.
    */
-  private static List<Node> nodesNeedingCode(TopologyView view) {
+  private static List<Node> nodesWithScripts(TopologyView view) {
     List<Node> nodes =
         view.topology().nodes().stream()
             .filter(node -> (node.isPrimary() && !node.hasFailed()) || view.isSelf(node))
