@@ -319,7 +319,10 @@ public final class ClusterLibraries {
             draft.load(copies.fetch(node, digest), false, false);
           }
         } catch (InvalidScriptException e) {
-          LOG.warn("A library of node {} is left out: {}", node, new UserData(e.getMessage()));
+          LOG.warn(
+              "A library of node {} is left out: {}",
+              node,
+              new UserData(String.valueOf(e.getMessage())));
         }
       }
     }

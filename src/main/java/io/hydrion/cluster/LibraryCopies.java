@@ -67,12 +67,14 @@ public final class LibraryCopies {
     return !held.isEmpty();
   }
 
-  /** Saves the loaded libraries, and deletes all code that is neither listed nor about to be. */
+  /** Saves the listed libraries, and deletes all code that is neither listed nor about to be. */
   void retain(Collection<String> listed) throws IOException {
     held.values().removeIf(each -> clock.monotonicMillis() - each.sinceMillis > HELD_MILLIS);
     for (FunctionLibrary library : functions.libraries()) {
-      save(library.digest(), library.code());
-      held.remove(library.digest());
+      if (listed.contains(library.digest())) {
+        save(library.digest(), library.code());
+        held.remove(library.digest());
+      }
     }
     if (files != null) {
       files.retain(digest -> listed.contains(digest) || held.containsKey(digest));

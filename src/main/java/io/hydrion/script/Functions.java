@@ -222,7 +222,9 @@ public final class Functions {
       try {
         load(code, true, false);
       } catch (InvalidScriptException e) {
-        LOG.warn("Cannot load a library of the cluster: {}", new UserData(e.getMessage()));
+        LOG.warn(
+            "Cannot load a library of the cluster: {}",
+            new UserData(String.valueOf(e.getMessage())));
       }
     }
   }
