@@ -20,7 +20,7 @@ final class Client {
   /** The errors that a client may get while nodes fail and slots move. */
   private static final Pattern TEMPORARY =
       Pattern.compile(
-          "-(MOVED|TRYAGAIN|CLUSTERDOWN|LOADING|NOREPLICAS|INDOUBT|UNBLOCKED|READONLY"
+          "-(MOVED|TRYAGAIN|CLUSTERDOWN|LOADING|NOREPLICAS|INDOUBT|UNCONFIRMED|UNBLOCKED|READONLY"
               + "|ERR The cluster has not agreed|ERR too few nodes|ERR node \\w+ does not send)");
 
   private final SimulatedCluster cluster;
