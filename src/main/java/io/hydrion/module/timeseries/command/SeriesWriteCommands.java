@@ -17,7 +17,6 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
 import io.hydrion.memory.NoMemoryException;
-import io.hydrion.module.ModuleContext;
 import io.hydrion.module.timeseries.Aggregator;
 import io.hydrion.module.timeseries.CompactionRule;
 import io.hydrion.module.timeseries.DuplicatePolicy;
@@ -47,12 +46,6 @@ final class SeriesWriteCommands {
   private static final long READS_FREE = 1 << 24;
 
   private static final long READS_PER_SAMPLE = 8192;
-
-  private final ModuleContext context;
-
-  SeriesWriteCommands(ModuleContext context) {
-    this.context = context;
-  }
 
   List<CommandDefinition> table() {
     return List.of(

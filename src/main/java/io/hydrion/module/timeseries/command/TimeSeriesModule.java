@@ -56,7 +56,7 @@ public final class TimeSeriesModule implements ServerModule {
 
   @Override
   public void load(ModuleContext context) {
-    context.addCommands(new SeriesWriteCommands(context).table());
+    context.addCommands(new SeriesWriteCommands().table());
     context.addCommands(new SeriesReadCommands(context).table());
     context.addCommands(new SeriesTailCommand(context).table());
     context.addCommands(new SeriesSearchCommands(LabelIndex.of(context)).table());
