@@ -368,9 +368,7 @@ class BackupTest extends Deployments {
     assertThat(call(target, "GET a")).isEqualTo("1");
   }
 
-  /**
-   * A backup pauses automatic slot migrations, but not one that an operator performs key by key.
-   */
+  /** A backup pauses migrations, but an operator can still give a slot to another node. */
   @Test
   @Integration
   void slotThatMovesBetweenTwoSnapshots_isNotLost() throws Exception {
@@ -391,10 +389,11 @@ class BackupTest extends Deployments {
   }
 
   private static void moveByHand(String key, Hydrion from, Hydrion to) {
-    String setSlot = "CLUSTER SETSLOT " + ShardMap.slot(Bytes.of(key));
-    call(to, setSlot + " IMPORTING " + call(from, "CLUSTER MYID"));
-    call(from, setSlot + " MIGRATING " + call(to, "CLUSTER MYID"));
-    call(to, setSlot + " NODE " + call(to, "CLUSTER MYID"));
+    int slot = ShardMap.slot(Bytes.of(key));
+    String value = call(from, "GET " + key);
+    call(to, "CLUSTER DELSLOTS " + slot);
+    call(to, "CLUSTER ADDSLOTS " + slot);
+    call(to, "SET " + key + " " + value);
     soon().until(() -> direct(from.port(), "EXISTS " + key).startsWith("MOVED"));
   }
 
