@@ -34,6 +34,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -76,6 +77,7 @@ public final class Cluster implements AutoCloseable {
   private final SharedState shared;
   private final ClusterStores stores;
   private final ClusterCatalog catalog;
+  private final ClusterLibraries libraries;
   private final Scheduler timers;
 
   /**
@@ -108,7 +110,8 @@ public final class Cluster implements AutoCloseable {
       ServerContext context,
       CommandExecutor executor,
       Replication replication,
-      @Nullable ForwardingTransport transport) {
+      @Nullable ForwardingTransport transport,
+      Function<Cluster, ClusterLibraries> newLibraries) {
     pause = context.pause();
     timers = context.timers();
     this.id = id;
@@ -121,6 +124,7 @@ public final class Cluster implements AutoCloseable {
     proxy = new Proxy(this::view, this::hasLease, quorum, context, transport);
     stores = new ClusterStores(this, context, executor);
     catalog = new ClusterCatalog(this, context);
+    libraries = newLibraries.apply(this);
     group =
         settings.isReplicationGroup()
             ? new ReplicationGroup(this, context, executor.blocking(), proxy.failover())
@@ -131,7 +135,7 @@ public final class Cluster implements AutoCloseable {
             : new GroupInterceptor(this, group, proxy, context);
     membership = new ClusterMembership(this, quorum, announcement, context, replication);
     handover = new SlotHandover(this, context);
-    role = new NodeRole(this, context, replication);
+    role = new NodeRole(this, replication);
     clients = new AffectedClients(this, context, executor, interceptor, proxy);
     shared = new SharedState(this, context.users(), settings, context.audit());
     view = new TopologyView(quorum.topology(), id, settings, held);
@@ -169,6 +173,7 @@ public final class Cluster implements AutoCloseable {
         == null) {
       timers.every(ClusterStores.CHECK_MILLIS, stores::check);
       timers.every(ClusterStores.CHECK_MILLIS, catalog::offer);
+      timers.every(ClusterStores.CHECK_MILLIS, libraries::check);
       stores.check();
     }
   }
@@ -311,6 +316,11 @@ public final class Cluster implements AutoCloseable {
     return catalog;
   }
 
+  /** Returns the cluster-wide function libraries. */
+  public ClusterLibraries libraries() {
+    return libraries;
+  }
+
   /** Whether this node owns a slot, and may serve it just now. */
   public boolean serves(int slot) {
     TopologyView current = view;
@@ -425,17 +435,6 @@ public final class Cluster implements AutoCloseable {
     return tooManyConflicts;
   }
 
-  /**
-   * Blocks until this node has the latest topology, then checks that the given node owns the slot.
-   * Returns null if so, otherwise an error reply.
-   */
-  public @Nullable String confirmOwner(int slot, String node) {
-    String error = catchUp();
-    return error != null || view.topology().slots(node).get(slot)
-        ? error
-        : "ERR Send SETSLOT to the old or the new owner of hash slot " + slot + " first";
-  }
-
   static <T> @Nullable String await(CompletableFuture<T> future, Consumer<T> then) {
     try {
       then.accept(future.get(CHANGE_SECONDS_MAX, TimeUnit.SECONDS));
@@ -508,6 +507,7 @@ public final class Cluster implements AutoCloseable {
       role.prepare(next);
       if (group == null) {
         catalog.adopt(next);
+        libraries.adopt(next);
       } else {
         group.adopt(view, next);
       }
@@ -516,10 +516,9 @@ public final class Cluster implements AutoCloseable {
         BitSet gained = next.slots(id);
         gained.andNot(before.topology().slots(id));
         replication.setCopied(gained, false);
-        // Make the keys of newly owned slots visible to scans and key counts now, without waiting
-        // for the slot import to notice the handover.
-        context.keyspace().hide(gained, false);
-        view = new TopologyView(next, id, settings, held);
+        TopologyView adopted = new TopologyView(next, id, settings, held);
+        context.keyspace().setHidden(adopted.hiddenSlots());
+        view = adopted;
         inSync.adopt(view);
       }
     }
@@ -539,10 +538,11 @@ public final class Cluster implements AutoCloseable {
     }
     if (group == null) {
       stores.check();
+      libraries.check();
     } else {
       group.check();
     }
-    role.followLastSlot(old, next);
+
     clients.redirectWaiting();
     clients.endSubscriptions();
   }

@@ -390,9 +390,7 @@ class BackupTest extends Deployments {
     assertThat(call(target, "GET a")).isEqualTo("1");
   }
 
-  /**
-   * A backup pauses automatic slot migrations, but not one that an operator performs key by key.
-   */
+  /** A backup pauses migrations, but an operator can still give a slot to another node. */
   @Test
   @Integration
   void slotThatMovesBetweenTwoSnapshots_isNotLost() throws Exception {
@@ -413,11 +411,11 @@ class BackupTest extends Deployments {
   }
 
   private static void moveByHand(String key, Hydrion from, Hydrion to) {
-    String setSlot = "CLUSTER SETSLOT " + ShardMap.slot(Bytes.of(key));
-    call(to, setSlot + " IMPORTING " + call(from, "CLUSTER MYID"));
-    call(from, setSlot + " MIGRATING " + call(to, "CLUSTER MYID"));
-    call(from, "MIGRATE 127.0.0.1 %d %s 0 60000".formatted(to.port(), key));
-    call(to, setSlot + " NODE " + call(to, "CLUSTER MYID"));
+    int slot = ShardMap.slot(Bytes.of(key));
+    String value = call(from, "GET " + key);
+    call(to, "CLUSTER DELSLOTS " + slot);
+    call(to, "CLUSTER ADDSLOTS " + slot);
+    call(to, "SET " + key + " " + value);
     soon().until(() -> direct(from.port(), "EXISTS " + key).startsWith("MOVED"));
   }
 
@@ -488,12 +486,9 @@ class BackupTest extends Deployments {
   }
 
   @Test
-  void slotsThatAreOpenOrDown_getNoBackup() throws Exception {
+  void slotsThatAreDown_getNoBackup() throws Exception {
     List<Hydrion> source = cluster(2);
     Hydrion first = source.getFirst();
-    call(source.getLast(), "CLUSTER SETSLOT 0 IMPORTING " + call(first, "CLUSTER MYID"));
-    call(first, "CLUSTER SETSLOT 0 MIGRATING " + call(source.getLast(), "CLUSTER MYID"));
-    assertFails(backup(first.port(), "--attempts", "1"), "are moving");
     call(first, "CLUSTER DELSLOTS 1");
     assertFails(backup(first.port(), "--attempts", "1"), "does not serve all slots");
     assertThat(folder()).isEmptyDirectory();
