@@ -2,10 +2,12 @@ package io.hydrion;
 
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.config.Config;
 import io.hydrion.testing.RawSocket;
+import io.hydrion.testing.TestPorts;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -146,6 +148,27 @@ class AdmissionTest extends FullCacheFixture {
     }
     client.del(IntStream.range(0, 50).mapToObj(FullCacheFixture::key).toArray(byte[][]::new));
     assertThat(setAll("k", 60_000, 10)).hasSize(60_000).containsOnly("OK");
+  }
+
+  @Test
+  void clustersLibraryThatDoesNotFitBesideTheOthers_isRefused_andReplacesNothing()
+      throws IOException {
+    start(true, "-Xmx200m", "--cluster-enabled yes --cluster-port " + TestPorts.free());
+    client.clusterAddSlotsRange(0, 16_383);
+    await().atMost(TIMEOUT).until(() -> client.clusterInfo().contains("cluster_state:ok"));
+    String library =
+        "#!lua name=%1$s\nlocal s = 'x' for i = 1, %2$s do s = s .. s end"
+            + " redis.register_function('%1$s', function() return #s end)";
+    client.functionLoad(library.formatted("app", 0));
+    assertThatThrownBy(
+            () ->
+                IntStream.range(0, 50)
+                    .forEach(i -> client.functionLoad(library.formatted("l" + i, 22))))
+        .hasMessageContaining("not enough memory");
+
+    assertThatThrownBy(() -> client.functionLoadReplace(library.formatted("app", 24)))
+        .hasMessageContaining("not enough memory");
+    assertThat(call("FCALL app 0")).isEqualTo(1L);
   }
 
   /** The heaps are those that the launcher chooses for containers of 256 MB to 2 GB. */

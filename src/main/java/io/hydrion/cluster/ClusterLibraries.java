@@ -290,11 +290,23 @@ public final class ClusterLibraries {
     }
     Set<String> changed = SharedLibraries.differences(shared.digests(), draft.digests());
     Set<String> lacking = lacking();
-    for (FunctionLibrary library : draft.libraries()) {
-      if (library.code().length > 0
-          && (changed.contains(library.name()) || lacking.contains(library.name()))) {
-        copies.spread(library);
+    List<FunctionLibrary> added =
+        draft.libraries().stream()
+            .filter(library -> library.code().length > 0)
+            .filter(library -> changed.contains(library.name()) || lacking.contains(library.name()))
+            .toList();
+    // The draft has a Lua state of its own. The real one is replaced only if no library stays.
+    if (!added.isEmpty() && !changed.containsAll(functions.digests().keySet())) {
+      Keyspace keyspace = context.keyspace();
+      keyspace.locks().lock(keyspace.allShards());
+      try {
+        functions.checkFit(added.stream().map(FunctionLibrary::code).toList());
+      } finally {
+        keyspace.locks().unlock(keyspace.allShards());
       }
+    }
+    for (FunctionLibrary library : added) {
+      copies.spread(library);
     }
     String error = SharedState.share(cluster, shared.change(draft.digests(), token));
     if (error == null) {

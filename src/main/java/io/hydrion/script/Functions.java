@@ -202,6 +202,18 @@ public final class Functions {
     return draft;
   }
 
+  /** Fails unless libraries can be loaded beside the present ones, which stay as they are. */
+  public void checkFit(List<byte[]> codes) throws InvalidScriptException {
+    State current = state;
+    try {
+      for (byte[] code : codes) {
+        read(current, code, Set.of(), false);
+      }
+    } finally {
+      current.forgetUnusedData();
+    }
+  }
+
   /**
    * Drops the libraries that a cluster does not list, and adds others.
    *

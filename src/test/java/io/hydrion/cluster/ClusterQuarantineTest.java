@@ -302,6 +302,43 @@ class ClusterQuarantineTest extends TwoNodes {
   }
 
   @Test
+  void eventsInTheWayOfAMove_areQuarantined_butNotThoseThatHaveMoved() throws Exception {
+    call(first, "EVENT.APPEND {b}s only");
+    strand("only");
+
+    startMove("b", second, first);
+    awaitReply(second, "CLUSTER MOVES", "slots_leaving:0", "done:1");
+    assertThat(call(first, "EVENT.READ {b}s")).doesNotContain("only");
+    assertThat(run(first, "hydrion cluster reimport FILE", eventFiles(first).getFirst()))
+        .contains("Events sent: 1.");
+
+    startMove("b", first, second);
+    awaitReply(first, "CLUSTER MOVES", "slots_leaving:0", "done:1");
+    startMove("b", second, first);
+    awaitReply(second, "CLUSTER MOVES", "slots_leaving:0", "done:2");
+    assertThat(call(first, "EVENT.READ {b}s")).containsOnlyOnce("only");
+    assertThat(eventFiles(first)).hasSize(1);
+  }
+
+  @Test
+  void slotThatIsTakenBackWithoutItsData_showsNoDeletedEvents() throws Exception {
+    call(first, "EVENT.APPEND {b}s deleted");
+    startMove("b", first, second);
+    awaitReply(first, "CLUSTER MOVES", "slots_leaving:0", "done:1");
+    call(second, "EVENT.DELETE {b}s");
+    assertThat(call(second, "CLUSTER DELSLOTS " + slot("b"))).isEqualTo("OK");
+
+    assertThat(call(first, "CLUSTER SETSLOT " + slot("b") + " NODE " + id(first))).isEqualTo("OK");
+
+    assertThat(call(first, "EVENT.READ {b}s")).isEqualTo("[]");
+    assertThat(eventFiles(first)).hasSize(1);
+  }
+
+  private List<Path> eventFiles(Hydrion node) throws Exception {
+    return files(node).stream().filter(file -> file.toString().endsWith("-events.rdb")).toList();
+  }
+
+  @Test
   void replicaOfAFailedPrimary_quarantinesItsKeysWhenItIsReset() throws Exception {
     call(first, "SET b 1");
     Hydrion replica = replicaOf(first, Map.of());

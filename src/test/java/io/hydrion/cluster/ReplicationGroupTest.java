@@ -17,6 +17,7 @@ import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
 import io.hydrion.engine.EngineParts;
 import io.hydrion.protocol.Errors;
+import io.hydrion.replication.ReplicatedState;
 import io.hydrion.store.ShardLocks;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
@@ -700,9 +701,10 @@ class ReplicationGroupTest {
 
     CompletableFuture<HttpResponse<String>> response;
     // The monitor stops the append between the disk and the replication stream.
-    synchronized (TestServers.engine(primary.server).replication().replicatedState()) {
+    ReplicatedState events = TestServers.engine(primary.server).replication().replicatedState();
+    synchronized (events) {
       response = http.sendAsync(append, BodyHandlers.ofString());
-      await().atMost(AWAIT_TIMEOUT).until(() -> primary.run("EVENT.READ a").contains("late"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> events.end() == 2);
       demotePrimary();
     }
 

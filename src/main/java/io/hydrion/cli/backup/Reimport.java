@@ -155,7 +155,7 @@ public final class Reimport {
                 : node.attempt("FUNCTION", "LOAD", code);
         if (!(reply instanceof ReplyError error)) {
           isLoaded = true;
-        } else if (!error.message().endsWith("already exists")) {
+        } else if (!error.message().matches(".*Library .* already exists")) {
           throw node.refusal("FUNCTION LOAD", error);
         }
       }

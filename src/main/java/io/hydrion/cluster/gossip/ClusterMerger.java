@@ -42,7 +42,7 @@ public final class ClusterMerger {
   private static final String NOT_EMPTY =
       "%s has keys or events, or does not answer, and only empty nodes can join a cluster. Copy its"
           + " data with hydrion import, or with hydrion cluster reimport if the cluster has data"
-          + " too";
+          + " too. Then start it with an empty directory";
 
   /** How far a cluster's formation has progressed. */
   public enum Stage {

@@ -107,6 +107,21 @@ final class Leftovers {
     }
   }
 
+  /** Quarantines the event streams of slots that this node does not own, if there are any. */
+  static void quarantineStreams(MigrationContext server, BitSet slots) throws IOException {
+    BitSet found = server.streams().occupied(slots);
+    if (!found.isEmpty()) {
+      server
+          .replication()
+          .quarantine()
+          .save(
+              "leftover-events",
+              new BitSet(),
+              to -> server.streams().writeTo(to, found),
+              server.cluster()::isClosed);
+    }
+  }
+
   /** Drops one kind of contents of slots, for as long as they are leftovers. */
   static void drop(MigrationContext server, SlotContents contents, BitSet slots)
       throws IOException {

@@ -1,5 +1,6 @@
 package io.hydrion.cluster.migration;
 
+import io.hydrion.persistence.rdb.RdbFileWriter;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.concurrent.CompletableFuture;
@@ -42,6 +43,9 @@ public interface MigratingStreams extends SlotContents {
 
   @Override
   default void drop(BitSet slots, IntPredicate mayDrop) throws IOException {}
+
+  /** Adds the event streams of slots to an RDB file. */
+  default void writeTo(RdbFileWriter file, BitSet slots) throws IOException {}
 
   /** Appends event records that another node has exported. */
   default void receive(byte[] records) throws IOException {

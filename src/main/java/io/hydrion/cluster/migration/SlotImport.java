@@ -4,6 +4,7 @@ import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.migration.MigrationMessage.Kind;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.cluster.topology.UnownedSlots;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.replay.ReplicationApplier;
 import io.hydrion.execution.session.NoOutput;
@@ -268,6 +269,12 @@ final class SlotImport {
 
   private void begin() throws IOException {
     Cluster cluster = server.cluster();
+    // This precedes the change below, after which the streams count as copies.
+    UnownedSlots copies = cluster.view().topology().copies(cluster.id());
+    BitSet unknown = (BitSet) slots.clone();
+    unknown.andNot(copies.stale());
+    unknown.andNot(copies.incoming());
+    Leftovers.quarantineStreams(server, unknown);
     String error = cluster.change(new TopologyChange.Receive(slots, cluster.id()));
     if (error != null || !cluster.owns(from, slots)) {
       throw new IOException(error == null ? "the slots belong to another node" : error);

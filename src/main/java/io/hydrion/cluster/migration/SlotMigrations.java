@@ -275,10 +275,18 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
    * @return the error reply; null on success
    */
   public @Nullable String claim(BitSet slots) {
-    BitSet stale = server.keys().occupied(cluster.view().topology().copies(cluster.id()).stale());
-    return stale.intersects(slots)
-        ? "TRYAGAIN The target node is still removing outdated keys"
-        : cluster.change(new TopologyChange.Assign(slots, cluster.id(), true));
+    BitSet stale = (BitSet) cluster.view().topology().copies(cluster.id()).stale().clone();
+    stale.and(slots);
+    if (!server.keys().occupied(stale).isEmpty()) {
+      return "TRYAGAIN The target node is still removing outdated keys";
+    }
+    try {
+      Leftovers.quarantineStreams(server, stale);
+      Leftovers.drop(server, server.streams(), stale);
+    } catch (IOException e) {
+      return "ERR The target node cannot remove outdated events: " + e.getMessage();
+    }
+    return cluster.change(new TopologyChange.Assign(slots, cluster.id(), true));
   }
 
   /**

@@ -343,6 +343,7 @@ class TieringTest extends StoreServers {
     fill(server, "");
     checkAll(client, 0);
     assertThat(number(server, "s", "evicted_keys")).isZero();
+    server.client().call("CONFIG", "SET", "save", ""); // keeps the snapshot of the failing disk
     server.close();
     assertThat((List<?>) run(in(startWith(""), "s"), "KEYS key-*")).hasSize(KEYS - 100);
   }

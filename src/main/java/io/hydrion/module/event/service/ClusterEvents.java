@@ -12,6 +12,7 @@ import io.hydrion.module.event.segment.DiskHealth;
 import io.hydrion.module.event.store.EventStore;
 import io.hydrion.module.event.store.StorePeers;
 import io.hydrion.module.event.store.StoreReplication;
+import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import java.io.IOException;
@@ -226,6 +227,11 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
     } catch (AppendException e) {
       throw new IOException(e.getMessage(), e);
     }
+  }
+
+  @Override
+  public void writeTo(RdbFileWriter file, BitSet slots) throws IOException {
+    scan(0, slots, records -> file.writeAuxField(RdbFileWriter.EVENTS_FIELD, records));
   }
 
   /** Receives batches of event records. */
