@@ -66,6 +66,7 @@ class ErrorsPageTest {
           "MISSING",
           "REPL",
           "RESP",
+          "SAVE",
           "SCRIPT",
           "SEARCH",
           "SLOWLOG",
