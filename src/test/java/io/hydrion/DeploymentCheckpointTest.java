@@ -343,6 +343,7 @@ class DeploymentCheckpointTest {
   }
 
   @Test
+  @Integration
   void clockThatIsSetBack_doesNotProlongABlockedCommand() {
     try (LocalDeployment deployment = start(0, 0);
         HydrionClient worker = deployment.primary().newClient()) {

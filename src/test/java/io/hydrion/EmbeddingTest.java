@@ -60,6 +60,7 @@ class EmbeddingTest {
   }
 
   @Test
+  @Integration
   void closedServer_leavesNoThreadOrDescriptor_andOnlyItsSnapshot(@TempDir Path directory)
       throws Exception {
     assumeTrue(Descriptors.areKnown(), "no /proc");

@@ -55,6 +55,7 @@ class LinearWorkTest extends CommandTest {
   }
 
   @Test
+  @Integration
   void costlyGlobPattern_isAnErrorRatherThanAMismatch() {
     String name = "c".repeat(5_000) + "a";
     String pattern = "*[" + "b".repeat(3_000) + "a]";

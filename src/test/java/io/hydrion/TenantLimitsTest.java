@@ -98,6 +98,7 @@ class TenantLimitsTest extends StoreServers {
         "FT.DICTADD d# @",
         "TABLE.APPLYVIEW v# VALUES'@' v# a TEXT"
       })
+  @Integration
   void definitions_takeAQuarterOfTheirStore_andLeaveRoomForThoseOfOthers(String command)
       throws IOException {
     check(small, "FT.CREATE index PREFIX 1 doc: SCHEMA t TEXT", "OK");

@@ -251,6 +251,7 @@ class ClusterProxyFailoverTest extends TwoNodes {
   /** The owner keeps its lease, so no failover ends the wait. */
   @ParameterizedTest
   @ValueSource(strings = {"INCR a", "BLPOP a 0", "GET a", "DBSIZE"})
+  @Integration
   void commandForAnOwnerThatOnlyThisNodeCannotReach_fails(String command) throws IOException {
     try (ScriptedOwner node = new ScriptedOwner()) {
       send(command);

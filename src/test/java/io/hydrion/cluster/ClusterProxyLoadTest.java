@@ -10,6 +10,7 @@ import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
 import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestSocket;
 import io.hydrion.testing.WireClient;
 import io.hydrion.util.Bytes;
@@ -179,6 +180,7 @@ class ClusterProxyLoadTest extends TwoNodes {
   }
 
   @Test
+  @Integration
   void slowCommandOnTheOtherNode_andThoseBehindIt_replyAfterAHalfClose() throws IOException {
     String slow =
         "local function now() local t = redis.call('time') return t[1] * 1e6 + t[2] end local began"

@@ -148,6 +148,7 @@ class ClusterTablesTest extends TwoNodes {
   }
 
   @Test
+  @Integration
   void cursorOfASlotThatHasMoved_isRefused() {
     // Only a slot with this many keys takes several pages.
     second

@@ -176,6 +176,7 @@ class DiskPurgeTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"aof", "wal"})
+  @Integration
   void filesOfSettingsThatAreOff_areReplaced(String format) throws IOException {
     try (Hydrion server = start("appendonly", "yes", "log-format", format)) {
       write(server);

@@ -2,6 +2,7 @@ package io.hydrion.execution;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestSocket;
 import java.nio.file.Path;
 import java.util.List;
@@ -16,6 +17,7 @@ class KeyspaceViewTest {
   /** In Redis, the only key is always seen exactly once. */
   @ParameterizedTest
   @ValueSource(strings = {"DBSIZE", "KEYS *"})
+  @Integration
   void onlyKey_renamedBackAndForthOnAnotherThread_isSeenOnce(String command) throws Exception {
     try (GatedServer server = new GatedServer(directory, "io-threads", "2")) {
       String first = server.keyOfEachShard().getFirst();

@@ -124,6 +124,7 @@ class BackupTest extends Deployments {
 
   @ParameterizedTest
   @CsvSource({"save, 3600 1", "appendonly, yes"})
+  @Integration
   void restoredKeys_surviveAPowerCut(String directive, String value) throws Exception {
     Hydrion source = server();
     call(source, "SET a 1");

@@ -7,6 +7,7 @@ import io.hydrion.engine.Engine;
 import io.hydrion.engine.EngineParts;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Shard;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestClient;
 import io.hydrion.util.Bytes;
@@ -59,6 +60,7 @@ class ActiveExpiryTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
+  @Integration
   void largeSlotOrHash_isScannedSlowlyOnlyWhileItsExpiriesTrickle(boolean areFields) {
     ManualClock clock = new ManualClock();
     try (Engine engine = TestClient.newEngine(clock)) {

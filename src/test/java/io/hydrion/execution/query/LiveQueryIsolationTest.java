@@ -6,6 +6,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.TestServers;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -69,6 +70,7 @@ class LiveQueryIsolationTest {
   }
 
   @Test
+  @Integration
   void sql_seesTransactionsWhole() {
     fillHashes();
     for (String query :

@@ -141,6 +141,7 @@ class QueryRunnerTest extends CommandTest {
   }
 
   @Test
+  @Integration
   void disconnect_cancelsAQueryInATransaction_whoseOtherCommandsRun() throws IOException {
     RawSocket socket = send("MULTI", "SET a 1", ENDLESS_AGGREGATION, "SET b 2", "EXEC");
     awaitUntil(() -> budget().bytes(MemoryBudget.Part.QUERIES) > 0);

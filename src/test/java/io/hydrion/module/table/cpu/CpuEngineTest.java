@@ -29,6 +29,7 @@ import io.hydrion.module.table.plan.Plan.Sort;
 import io.hydrion.module.table.plan.PlanTest;
 import io.hydrion.module.table.plan.SortKey;
 import io.hydrion.module.table.sql.ExpressionParser;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.time.Clock;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -167,6 +168,7 @@ class CpuEngineTest {
 
   @Test
   @Timeout(60)
+  @Integration
   void conditionThatWouldDoubleWithEachProjection_stays() {
     Plan plan = scan();
     for (int i = 0; i < 60; i++) {

@@ -78,6 +78,7 @@ class RunningQueriesTest extends CommandTest {
   }
 
   @Test
+  @Integration
   void disconnect_cancelsTheQuery() throws IOException {
     start("TABLE.QUERY 1 t" + ENDLESS).close();
     awaitQueries(0);
@@ -123,6 +124,7 @@ class RunningQueriesTest extends CommandTest {
   }
 
   @Test
+  @Integration
   void disconnect_cancelsTheQuery_overHttp() throws IOException {
     try (HttpServerFixture http = new HttpServerFixture()) {
       fill(http.server.client());
