@@ -57,7 +57,7 @@ class AdmissionTest extends FullCacheFixture {
   @CsvSource({"no, 1000", "yes, 1000", "no, 100000", "yes, 2000000"})
   void longScript_needsNoFullSync_onAReplicaWithThePrimarysHeap(String appendOnly, int size)
       throws Exception {
-    String options = LOGGED + " --appendonly " + appendOnly;
+    String options = LOGGED + " --appendfsync always --appendonly " + appendOnly;
     start(true, "-Xmx300m", options);
     String digest;
     try (Hydrion primary =

@@ -9,6 +9,7 @@ import io.hydrion.script.FunctionLibrary.Function;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import io.hydrion.util.text.UserData;
+import java.lang.ref.Reference;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
@@ -206,9 +207,13 @@ public final class Functions {
   public void checkFit(List<byte[]> codes) throws InvalidScriptException {
     State current = state;
     try {
+      // Lua's memory is only estimated, so a second copy of each library serves as a margin.
+      List<FunctionLibrary> held = new ArrayList<>();
       for (byte[] code : codes) {
-        read(current, code, Set.of(), false);
+        held.add(read(current, code, Set.of(), false));
+        held.add(read(current, code, Set.of(), false));
       }
+      Reference.reachabilityFence(held);
     } finally {
       current.forgetUnusedData();
     }
