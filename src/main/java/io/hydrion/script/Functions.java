@@ -206,15 +206,15 @@ public final class Functions {
   /** Fails unless libraries can be loaded beside the present ones, which stay as they are. */
   public void checkFit(List<byte[]> codes) throws InvalidScriptException {
     State current = state;
+    // Lua's memory is only estimated, so a second copy of each library serves as a margin.
+    List<FunctionLibrary> held = new ArrayList<>();
     try {
-      // Lua's memory is only estimated, so a second copy of each library serves as a margin.
-      List<FunctionLibrary> held = new ArrayList<>();
       for (byte[] code : codes) {
         held.add(read(current, code, Set.of(), false));
         held.add(read(current, code, Set.of(), false));
       }
-      Reference.reachabilityFence(held);
     } finally {
+      Reference.reachabilityFence(held);
       current.forgetUnusedData();
     }
   }
