@@ -7,11 +7,10 @@ import io.hydrion.store.SampledKey;
 import io.hydrion.store.Shard;
 import io.hydrion.store.policy.EvictionPolicy;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
-import it.unimi.dsi.fastutil.ints.IntSet;
-import it.unimi.dsi.fastutil.ints.IntSets;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.Arrays;
 import java.util.SplittableRandom;
+import java.util.function.IntPredicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -54,7 +53,7 @@ public final class EvictionPool {
 
   private final LongArrayList keysUpTo = new LongArrayList();
   private @Nullable EvictionPolicy policy;
-  private IntSet spared = IntSets.EMPTY_SET;
+  private @Nullable IntPredicate spared;
   private int drawsLeft;
   private int drawn;
   private int evictions;
@@ -78,13 +77,13 @@ public final class EvictionPool {
   }
 
   /** Excludes the keys with these hashes from the eviction candidates, until the next call. */
-  public void spare(IntSet hashes) {
+  public void spare(@Nullable IntPredicate hashes) {
     spared = hashes;
-    size = hashes.isEmpty() ? size : 0;
+    size = hashes == null ? size : 0;
   }
 
   public boolean isSparing() {
-    return !spared.isEmpty();
+    return spared != null;
   }
 
   /** Whether a database uses the currently selected eviction policy. */
@@ -152,7 +151,8 @@ public final class EvictionPool {
 
   /** Adds a sampled key to the eviction candidates, if its score is high enough. */
   public void offer(Entry key, long score) {
-    if ((size == SIZE_MAX && score <= candidates[0].score) || spared.contains(key.hash())) {
+    if ((size == SIZE_MAX && score <= candidates[0].score)
+        || (spared != null && spared.test(key.hash()))) {
       return;
     }
     int at = 0;

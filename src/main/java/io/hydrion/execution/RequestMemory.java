@@ -20,6 +20,7 @@ import it.unimi.dsi.fastutil.ints.IntOpenHashSet;
 import it.unimi.dsi.fastutil.ints.IntSet;
 import java.nio.ByteBuffer;
 import java.util.Set;
+import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -285,15 +286,18 @@ public final class RequestMemory {
     return worker.context().reclaim().get().reclaimNested(request, Math.max(bytes, least));
   }
 
-  /** Returns the hashes of this command's keys, and of those of the nested commands passed here. */
-  public IntSet keyHashesWith(Request nested) {
-    IntSet hashes = keyHashes == null ? new IntOpenHashSet() : keyHashes;
-    Request.Route add = (command, key) -> hashes.add(command.key(key, new Entry()).hash());
+  /** Returns a test for the hashes of this command's keys, and of those of a nested command. */
+  public IntPredicate keyHashesWith(Request nested) {
     if (keyHashes == null) {
-      request.route(add);
+      keyHashes = keyHashes(request);
     }
-    nested.route(add);
-    keyHashes = hashes;
+    IntPredicate own = keyHashes::contains;
+    return own.or(keyHashes(nested)::contains);
+  }
+
+  private static IntSet keyHashes(Request of) {
+    IntSet hashes = new IntOpenHashSet(1);
+    of.route((command, key) -> hashes.add(command.key(key, new Entry()).hash()));
     return hashes;
   }
 

@@ -21,16 +21,18 @@ final class ExpiryIndex {
    * A slot with something due must be scanned to find it, and one with many keys or a large hash
    * nearly always has. So each slot has a token bucket for scanning in vain: for the keys and fields
    * that a scan visits, less the bytes that it frees. A rare expiry is found at once, a wave is
-   * removed at full speed, and only a trickle among very many others waits for some seconds.
+   * removed at full speed, and only a trickle among very many others waits.
    */
-  private static final int SCANS_PER_MILLI = 50;
+  private static final long BURST_SCANS = 500_000;
 
-  private static final long BURST_MILLIS = 10_000;
+  /** A slot whose scan wastes less than this never rests. */
+  private static final int WASTE_FREE = 200;
 
   /** The time at which a scan ignores the slots' limits. */
   static final long UNPACED = Long.MAX_VALUE;
 
   private final int slotMask;
+  private final int scansPerMilli;
 
   /** The index of the expiring keys. Null until the first key is added. */
   private @Nullable KeyIndex index;
@@ -52,9 +54,19 @@ final class ExpiryIndex {
   /** The monotonic time from which a slot may be scanned again. Most slots have none. */
   private final Int2LongMap restsUntil = new Int2LongOpenHashMap(0);
 
-  ExpiryIndex(int slots) {
+  private ExpiryIndex(int slots, int scansPerMilli) {
     slotMask = slots - 1;
+    this.scansPerMilli = scansPerMilli;
     restsUntil.defaultReturnValue(Long.MIN_VALUE);
+  }
+
+  /** Each key that a scan visits costs two cache misses, so the rate is low. */
+  static ExpiryIndex ofKeys(int slots) {
+    return new ExpiryIndex(slots, 5);
+  }
+
+  static ExpiryIndex ofFields(int slots) {
+    return new ExpiryIndex(slots, 50);
   }
 
   /** The number of keys in the expiry index. */
@@ -184,9 +196,9 @@ final class ExpiryIndex {
         done += work;
         wastedWork += work - (before - memory.getAsLong());
       }
-      if (cursor == 0 && wastedWork >= 4 * SCANS_PER_MILLI && paceMillis != UNPACED) {
-        long from = Math.max(restsUntil.get(at), paceMillis - BURST_MILLIS);
-        restsUntil.put(at, from + wastedWork / SCANS_PER_MILLI);
+      if (cursor == 0 && wastedWork >= WASTE_FREE && paceMillis != UNPACED) {
+        long from = Math.max(restsUntil.get(at), paceMillis - BURST_SCANS / scansPerMilli);
+        restsUntil.put(at, from + wastedWork / scansPerMilli);
       }
     }
     return done;

@@ -101,8 +101,8 @@ public final class Partition {
     arena = newArena();
     objects = new ObjectTable(shard.objectMemory, this::addMemory);
     keys = new KeyIndex(arena, slots);
-    expiries = new ExpiryIndex(slots);
-    fieldExpiries = new ExpiryIndex(slots);
+    expiries = ExpiryIndex.ofKeys(slots);
+    fieldExpiries = ExpiryIndex.ofFields(slots);
     blessed = new BlessedCounts(slots);
     scanner = new PartitionScanner(this, slots);
   }
@@ -866,8 +866,8 @@ public final class Partition {
   /** Resets the expiry indexes of a partition that has become empty. */
   private void reset() {
     assert arena.reservedBytes() == 0;
-    expiries = new ExpiryIndex(slotMask + 1);
-    fieldExpiries = new ExpiryIndex(slotMask + 1);
+    expiries = ExpiryIndex.ofKeys(slotMask + 1);
+    fieldExpiries = ExpiryIndex.ofFields(slotMask + 1);
   }
 
   /**

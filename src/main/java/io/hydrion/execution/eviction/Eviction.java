@@ -28,11 +28,10 @@ import io.hydrion.store.policy.EvictionPolicy;
 import io.hydrion.store.policy.EvictionPolicy.Scope;
 import io.hydrion.util.NonBlockingThreads;
 import io.hydrion.util.Scheduler;
-import it.unimi.dsi.fastutil.ints.IntSet;
-import it.unimi.dsi.fastutil.ints.IntSets;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BooleanSupplier;
+import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -326,7 +325,7 @@ public final class Eviction {
     if (policy == null || !flags.expiresKeys()) {
       return false;
     }
-    IntSet sparedHashes = outer.request().memory().keyHashesWith(request);
+    IntPredicate sparedHashes = outer.request().memory().keyHashesWith(request);
     Worker worker = executor.workers().take();
     int targets = outer.effects().targets();
     try {
@@ -341,7 +340,7 @@ public final class Eviction {
       }
       return owed < bytes;
     } finally {
-      worker.evictionPool().spare(IntSets.EMPTY_SET);
+      worker.evictionPool().spare(null);
       outer.effects().setTargets(targets);
       outer.effects().endNested();
       outer.changes().takeOver(worker.changes());

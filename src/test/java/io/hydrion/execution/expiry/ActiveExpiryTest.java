@@ -63,12 +63,13 @@ class ActiveExpiryTest {
   @Integration
   void largeSlotOrHash_isScannedSlowlyOnlyWhileItsExpiriesTrickle(boolean areFields) {
     ManualClock clock = new ManualClock();
+    long cycleMillis = areFields ? 100 : 1000;
     try (Engine engine = TestClient.newEngine(clock)) {
       EngineParts.expiry(engine).setPaused(true);
       TestClient client = new TestClient(engine);
       add(client, areFields, "late", MANY, HOUR_MILLIS);
       add(client, areFields, "rare", 1, 1);
-      clock.advanceMillis(100);
+      clock.advanceMillis(cycleMillis);
       long stepsOfScan = stepsOfCycle(engine);
       assertThat(size(client, areFields)).isEqualTo((long) MANY);
 
@@ -76,16 +77,16 @@ class ActiveExpiryTest {
       long steps = 0;
       for (int cycle = 0; cycle < 56; cycle++) {
         add(client, areFields, "trickle" + cycle, 1, 1);
-        clock.advanceMillis(100);
+        clock.advanceMillis(cycleMillis);
         long ofCycle = stepsOfCycle(engine);
         steps += cycle < 16 ? 0 : ofCycle;
       }
       assertThat(steps).isBetween(4 * stepsOfScan, 7 * stepsOfScan);
       assertThat((Long) size(client, areFields)).isLessThan(MANY + 20);
 
-      clock.advanceMillis(1000);
+      clock.advanceMillis(10 * cycleMillis);
       add(client, areFields, "wave", MANY / 4, 1);
-      clock.advanceMillis(100);
+      clock.advanceMillis(cycleMillis);
       stepsOfCycle(engine);
       assertThat(size(client, areFields)).isEqualTo((long) MANY);
     }
