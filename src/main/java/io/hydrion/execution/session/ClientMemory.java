@@ -58,7 +58,8 @@ public final class ClientMemory {
   /** As in Redis, maxmemory-clients always leaves enough to connect and to correct the setting. */
   private static final int WANTED_LIMIT_MIN = 128 * 1024;
 
-  private static final int MARGIN_BYTES_PER_CLIENT = 256;
+  /** A round of evictions visits each client for about as long as it takes to read this much. */
+  private static final int MARGIN_BYTES_PER_CLIENT = 1024;
   private static final int NAMES_PER_CHECK = 512;
 
   private static final int LOGGED_NAME_MAX = 128;
