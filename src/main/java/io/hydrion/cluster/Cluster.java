@@ -22,6 +22,7 @@ import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.PendingReplies;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.state.Pause;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.Scheduler;
@@ -35,7 +36,6 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -263,13 +263,9 @@ public final class Cluster implements AutoCloseable {
 
   /** Whether the given node owns all of the given slots. */
   public boolean owns(String node, BitSet slots) {
-    Topology topology = view.topology();
-    return slots.stream()
-        .allMatch(
-            slot -> {
-              Node owner = topology.owner(slot);
-              return owner != null && owner.id().equals(node);
-            });
+    BitSet own = view.topology().slots(node);
+    own.and(slots);
+    return own.equals(slots);
   }
 
   /**
@@ -412,27 +408,47 @@ public final class Cluster implements AutoCloseable {
     return change(new TopologyChange.Share(Map.of(), Map.of()));
   }
 
-  /**
-   * Runs a compare-and-set of shared state. After a conflict with another node's change, catches up
-   * with the cluster and tries again.
-   *
-   * @param attempt derives a change from the current state and commits it; returns an error reply,
-   *     or null on success
-   * @param tooManyConflicts the error reply if every attempt conflicts
-   * @return the error reply; null on success
-   */
-  @Nullable String retryOnConflict(Supplier<@Nullable String> attempt, String tooManyConflicts) {
-    for (int conflicts = 0; conflicts < CONFLICTS_MAX; conflicts++) {
-      String error = attempt.get();
-      if (!TopologyChange.Share.CONFLICT.equals(error)) {
-        return error;
-      }
-      error = catchUp();
-      if (error != null) {
-        return error;
-      }
+  /** Like {@link #catchUp}, but throws the error. */
+  void requireCurrent() {
+    String error = catchUp();
+    if (error != null) {
+      throw new CommandError(error);
     }
-    return tooManyConflicts;
+  }
+
+  /** Derives a change of {@link Topology#shared} from a topology. */
+  interface Revision {
+    /**
+     * Returns the change, or null if none is needed.
+     *
+     * @param token a value for the change to store, so that it is not applied twice
+     */
+    TopologyChange.@Nullable Share plan(Topology topology, String token);
+  }
+
+  /**
+   * Runs a compare-and-set of shared state, and waits until this node has the result. After a
+   * conflict with another node's change, catches up with the cluster and tries again.
+   *
+   * @param what names the state in an error
+   * @throws CommandError if the change cannot be committed
+   */
+  void revise(String what, Revision revision) {
+    String token = Long.toHexString(context.random().nextLong());
+    for (int conflicts = 0; conflicts < CONFLICTS_MAX; conflicts++) {
+      Topology topology = view.topology();
+      // With the token there, the conflict has come from sending the same change twice.
+      TopologyChange.Share change =
+          topology.shared().containsValue(token) ? null : revision.plan(topology, token);
+      String error = change == null ? null : SharedState.share(this, change);
+      if (error == null) {
+        return;
+      } else if (!error.equals(TopologyChange.Share.CONFLICT)) {
+        throw new CommandError(error);
+      }
+      requireCurrent();
+    }
+    throw new CommandError("ERR Other nodes keep changing the " + what + ", try again");
   }
 
   static <T> @Nullable String await(CompletableFuture<T> future, Consumer<T> then) {
@@ -530,7 +546,7 @@ public final class Cluster implements AutoCloseable {
     clients.invalidateMoved(before, next);
     TopologyAudit.record(context.audit(), old, next);
     log.roleChanged(before, next);
-    membership.adopt(old, next);
+    membership.adopt(next);
     shared.adopt();
     proxy.adopt(old, next);
     synchronized (roleLock) {

@@ -10,8 +10,6 @@ import io.hydrion.store.catalog.CatalogEntry;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.UnaryOperator;
-import java.util.random.RandomGenerator;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,7 +27,6 @@ public final class ClusterCatalog {
 
   private final Cluster cluster;
   private final Catalog catalog;
-  private final RandomGenerator random;
   private final AtomicBoolean hasOffered = new AtomicBoolean();
 
   @GuardedBy("this")
@@ -38,7 +35,6 @@ public final class ClusterCatalog {
   ClusterCatalog(Cluster cluster, ServerContext context) {
     this.cluster = cluster;
     catalog = context.keyspace().catalog();
-    random = context.random();
   }
 
   /** Applies the catalog of a new topology, before commands can see that topology. */
@@ -74,27 +70,14 @@ public final class ClusterCatalog {
    * @throws CommandError if {@code plan} throws it, or the change cannot be committed
    */
   public void change(UnaryOperator<List<CatalogEntry>> plan) {
-    String token = Long.toHexString(random.nextLong());
-    String error = cluster.catchUp();
-    if (error == null) {
-      error =
-          cluster.retryOnConflict(
-              () -> tryChange(plan, token), "ERR Other nodes keep changing the indexes, try again");
-    }
-    if (error != null) {
-      throw new CommandError(error);
-    }
-  }
-
-  private @Nullable String tryChange(UnaryOperator<List<CatalogEntry>> plan, String token) {
-    SharedCatalog shared = SharedCatalog.of(cluster.view().topology().shared());
-    if (shared.revision().equals(token)) {
-      // Our catalog change is already committed. The reported conflict came from sending the same
-      // change twice.
-      return null;
-    }
-    List<CatalogEntry> next =
-        plan.apply(shared.revision().isEmpty() ? catalog.entries() : shared.entries());
-    return SharedState.share(cluster, shared.change(next, token));
+    cluster.requireCurrent();
+    cluster.revise(
+        "indexes",
+        (topology, token) -> {
+          SharedCatalog shared = SharedCatalog.of(topology.shared());
+          List<CatalogEntry> old =
+              shared.revision().isEmpty() ? catalog.entries() : shared.entries();
+          return shared.change(plan.apply(old), token);
+        });
   }
 }

@@ -9,7 +9,9 @@ import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandInterceptor;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.session.BlockedClient;
 import io.hydrion.execution.session.ClusterState;
+import io.hydrion.execution.session.InterruptedRead;
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
@@ -133,6 +135,11 @@ abstract sealed class ClusterInterceptor implements CommandInterceptor
       out.truncate(from + 1);
       out.raw(error); // Forwarder.unescape removes the extra minus sign
     }
+  }
+
+  @Override
+  public void interrupt(BlockedClient waiter, String error, RespWriter out) {
+    InterruptedRead.write(waiter, error, cluster.view().topology().version(), out);
   }
 
   static boolean isOutdated(Request request, TopologyView view) {

@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.SharedLibraries;
 import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.durability.LibraryFiles;
 import io.hydrion.durability.Quarantine;
 import io.hydrion.execution.ServerContext;
@@ -11,7 +12,6 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.script.FunctionLibrary;
 import io.hydrion.script.Functions;
 import io.hydrion.script.InvalidScriptException;
-import io.hydrion.store.Keyspace;
 import io.hydrion.util.text.UserData;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -24,7 +24,6 @@ import java.util.Objects;
 import java.util.SequencedSet;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -200,13 +199,7 @@ public final class ClusterLibraries {
               .toList();
       if (isBehind || !codes.isEmpty()) {
         quarantineOwn(next);
-        Keyspace keyspace = context.keyspace();
-        keyspace.locks().lock(keyspace.allShards());
-        try {
-          functions.follow(next.digests(), codes, this::offer);
-        } finally {
-          keyspace.locks().unlock(keyspace.allShards());
-        }
+        underAllLocks(() -> functions.follow(next.digests(), codes, this::offer));
         hasUnsavedChanges = true;
         synchronized (this) {
           isBehind = listed != next;
@@ -215,6 +208,10 @@ public final class ClusterLibraries {
     } finally {
       applying.unlock();
     }
+  }
+
+  private void underAllLocks(Runnable task) {
+    context.keyspace().underLocks(context.keyspace().allShards(), task);
   }
 
   /** Saves libraries from before this node's first list, if that list drops any of them. */
@@ -241,80 +238,83 @@ public final class ClusterLibraries {
    * @throws CommandError if the edit fails, or the change cannot be committed
    */
   public <T> T change(Functions.Edit<T> edit, boolean mayBeRepeat) {
-    String token = Long.toHexString(context.random().nextLong());
-    AtomicReference<T> result = new AtomicReference<>();
-    String error = cluster.catchUp();
-    if (error == null) {
-      error =
-          cluster.retryOnConflict(
-              () -> {
-                try {
-                  return tryChange(edit, mayBeRepeat, token, result);
-                } catch (InvalidScriptException | IOException e) {
-                  return "ERR " + e.getMessage();
-                }
-              },
-              "ERR Other nodes keep changing the functions, try again");
+    cluster.requireCurrent();
+    Change<T> change = new Change<>(edit, mayBeRepeat);
+    try {
+      cluster.revise("functions", change);
+      synchronized (this) {
+        changedElsewhere.removeAll(change.changed);
+      }
+      apply();
+    } catch (IOException e) {
+      LOG.debug("The function libraries are not up to date yet: {}", e.getMessage());
+    } finally {
+      underAllLocks(() -> functions.release(change));
     }
-    if (error != null) {
-      throw new CommandError(error);
-    }
-    return Objects.requireNonNull(result.get());
+    return Objects.requireNonNull(change.result);
   }
 
-  private <T> @Nullable String tryChange(
-      Functions.Edit<T> edit, boolean mayBeRepeat, String token, AtomicReference<T> result)
-      throws InvalidScriptException, IOException {
-    Topology topology = cluster.view().topology();
-    SharedLibraries shared = SharedLibraries.of(topology.shared());
-    if (topology.version() < SharedLibraries.VERSION) {
-      return "ERR Functions cannot be changed until all nodes have been upgraded";
-    } else if (shared.revision().equals(token)) {
-      return null; // the conflict came from sending the same change twice
+  /** An edit on its way to the cluster, with the outcome of its latest attempt. */
+  private final class Change<T> implements Cluster.Revision {
+    private final Functions.Edit<T> edit;
+    private final boolean mayBeRepeat;
+    private @Nullable T result;
+    private Set<String> changed = Set.of();
+
+    Change(Functions.Edit<T> edit, boolean mayBeRepeat) {
+      this.edit = edit;
+      this.mayBeRepeat = mayBeRepeat;
     }
-    apply();
-    Functions draft =
-        shared.revision().isEmpty() ? firstList(topology) : functions.draft(shared.digests());
-    try {
-      result.set(edit.apply(draft));
-    } catch (InvalidScriptException e) {
-      T earlier = mayBeRepeat ? asRepeat(edit, shared.digests()) : null;
-      if (earlier == null) {
-        throw e;
+
+    @Override
+    public TopologyChange.@Nullable Share plan(Topology topology, String token) {
+      if (topology.version() < SharedLibraries.VERSION) {
+        throw new CommandError(
+            "ERR Functions cannot be changed until all nodes have been upgraded");
       }
-      result.set(earlier);
-      return null;
-    }
-    if (draft.codeBytes() > Math.max(functions.codeBytes(), context.budget().limit() / 4)) {
-      return "OOM function libraries may take a quarter of the server's memory";
-    }
-    Set<String> changed = SharedLibraries.differences(shared.digests(), draft.digests());
-    Set<String> lacking = lacking();
-    List<FunctionLibrary> added =
-        draft.libraries().stream()
-            .filter(library -> library.code().length > 0)
-            .filter(library -> changed.contains(library.name()) || lacking.contains(library.name()))
-            .toList();
-    // The draft has a Lua state of its own. The real one is replaced only if no library stays.
-    if (!added.isEmpty() && !changed.containsAll(functions.digests().keySet())) {
-      Keyspace keyspace = context.keyspace();
-      keyspace.locks().lock(keyspace.allShards());
+      SharedLibraries shared = SharedLibraries.of(topology.shared());
+      changed = Set.of();
       try {
-        functions.checkFit(added.stream().map(FunctionLibrary::code).toList());
-      } finally {
-        keyspace.locks().unlock(keyspace.allShards());
+        apply();
+        Functions draft =
+            shared.revision().isEmpty() ? firstList(topology) : functions.draft(shared.digests());
+        result = edit.apply(draft);
+        changed = SharedLibraries.differences(shared.digests(), draft.digests());
+        prepare(draft);
+        return shared.change(draft.digests(), token);
+      } catch (InvalidScriptException e) {
+        result = mayBeRepeat ? asRepeat(edit, shared.digests()) : null;
+        if (result == null) {
+          throw new CommandError("ERR " + e.getMessage());
+        }
+        return null;
+      } catch (IOException e) {
+        throw new CommandError("ERR " + e.getMessage());
       }
     }
-    for (FunctionLibrary library : added) {
-      copies.spread(library);
-    }
-    String error = SharedState.share(cluster, shared.change(draft.digests(), token));
-    if (error == null) {
-      synchronized (this) {
-        changedElsewhere.removeAll(changed);
+
+    /**
+     * Makes sure that this node can run a draft's new libraries, and that others have their code.
+     */
+    private void prepare(Functions draft) throws IOException {
+      if (draft.codeBytes() > Math.max(functions.codeBytes(), context.budget().limit() / 4)) {
+        throw new CommandError("OOM function libraries may take a quarter of the server's memory");
+      }
+      Set<String> lacking = lacking();
+      List<FunctionLibrary> added =
+          draft.libraries().stream()
+              .filter(library -> library.code().length > 0)
+              .filter(
+                  library -> changed.contains(library.name()) || lacking.contains(library.name()))
+              .toList();
+      // The draft has a Lua state of its own. The real one is replaced only if no library stays.
+      if (!changed.containsAll(functions.digests().keySet())) {
+        underAllLocks(() -> functions.reserve(this, added));
+      }
+      for (FunctionLibrary library : added) {
+        copies.spread(library);
       }
     }
-    return error;
   }
 
   /** Collects the libraries of all owners of slots. Of two that conflict, the first one stays. */

@@ -29,8 +29,6 @@ import io.hydrion.replication.Replication;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Addresses;
 import java.io.IOException;
-import java.util.LinkedHashMap;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -43,10 +41,6 @@ import org.slf4j.LoggerFactory;
 public final class ClusterMembership {
   private static final Logger LOG = LoggerFactory.getLogger(ClusterMembership.class);
 
-  /** How long after a node's removal a repeated CLUSTER FORGET for it still succeeds. */
-  private static final long FORGOTTEN_MILLIS = 60_000;
-
-  private static final int FORGOTTEN_MAX = 1000;
   private static final long ANNOUNCE_SECONDS_MAX = 2;
 
   private final Cluster cluster;
@@ -56,7 +50,6 @@ public final class ClusterMembership {
   private final Replication replication;
   private final SharedFile file;
   private final AtomicBoolean isResetting = new AtomicBoolean();
-  private final Map<String, Long> forgotten = new LinkedHashMap<>();
 
   private volatile CompletableFuture<Topology> announcing =
       CompletableFuture.completedFuture(Topology.EMPTY);
@@ -97,18 +90,8 @@ public final class ClusterMembership {
             TLS_REPLICATION);
   }
 
-  /** Records the nodes that a new topology has removed, and applies its cluster file. */
-  void adopt(Topology old, Topology next) {
-    synchronized (forgotten) {
-      for (Node node : old.nodes()) {
-        if (next.node(node.id()) == null) {
-          forgotten.put(node.id(), context.clock().monotonicMillis());
-        }
-      }
-      while (forgotten.size() > FORGOTTEN_MAX) {
-        forgotten.remove(forgotten.keySet().iterator().next());
-      }
-    }
+  /** Applies the cluster file of a new topology. */
+  void adopt(Topology next) {
     file.adopt(next.file());
   }
 
@@ -186,8 +169,8 @@ public final class ClusterMembership {
    *
    * @return the error reply; null when the attempt has begun
    */
-  public @Nullable String meet(String host, int port, int busPort) {
-    return Cluster.await(quorum.meet(host, port, busPort), done -> {});
+  public @Nullable String meet(String address) {
+    return Cluster.await(quorum.meet(address), done -> {});
   }
 
   /**
@@ -257,13 +240,5 @@ public final class ClusterMembership {
   public @Nullable String setWeight(int weight) {
     context.settings().update(CLUSTER_WEIGHT, Integer.toString(weight));
     return cluster.change(new TopologyChange.Join(cluster.id(), announcement.info()));
-  }
-
-  /** Whether the given node was recently removed from the cluster. */
-  public boolean hasForgotten(String node) {
-    synchronized (forgotten) {
-      Long since = forgotten.get(node);
-      return since != null && context.clock().monotonicMillis() - since < FORGOTTEN_MILLIS;
-    }
   }
 }

@@ -23,7 +23,6 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.function.Predicate;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Changes the cluster-wide named stores, and keeps this node's stores in sync with them. Methods
@@ -77,7 +76,7 @@ public final class ClusterStores {
 
   /** Implements STORE.CREATE for the whole cluster, and returns the store's database number. */
   public int create(StoreDefinition wanted) {
-    catchUp();
+    cluster.requireCurrent();
     int[] number = {0};
     change(
         catalog -> {
@@ -90,7 +89,7 @@ public final class ClusterStores {
 
   /** Implements STORE.ALTER for the whole cluster. The options are name-value pairs. */
   public void alter(String name, List<String> options) {
-    catchUp();
+    cluster.requireCurrent();
     change(
         catalog -> {
           StoreDefinition old = named(catalog, name);
@@ -100,7 +99,7 @@ public final class ClusterStores {
 
   /** Implements STORE.DROP for the whole cluster. */
   public void drop(String name) {
-    catchUp();
+    cluster.requireCurrent();
     int[] number = {0};
     change(
         catalog -> {
@@ -174,37 +173,17 @@ public final class ClusterStores {
     return context.random().nextLong(1, StoreDefinition.ID_LIMIT);
   }
 
-  private void catchUp() {
-    String error = cluster.catchUp();
-    if (error != null) {
-      throw new CommandError(error);
-    }
-  }
-
   /**
    * Commits the entries, if any, that {@code plan} derives from the latest store catalog. Retries
    * after a conflict.
    */
   private void change(Function<StoreCatalog, Map<String, String>> plan) {
-    String revision = Long.toString(newId());
-    String error =
-        cluster.retryOnConflict(
-            () -> tryChange(plan, revision), "ERR Other nodes keep changing the stores, try again");
-    if (error != null) {
-      throw new CommandError(error);
-    }
-  }
-
-  private @Nullable String tryChange(
-      Function<StoreCatalog, Map<String, String>> plan, String revision) {
-    StoreCatalog catalog = catalog();
-    if (catalog.revision().equals(revision)) {
-      // Our store change is already committed. The reported conflict came from sending the same
-      // change twice.
-      return null;
-    }
-    Map<String, String> entries = plan.apply(catalog);
-    return entries.isEmpty() ? null : cluster.change(catalog.change(entries, revision));
+    cluster.revise(
+        "stores",
+        (topology, token) -> {
+          Map<String, String> entries = plan.apply(topology.stores());
+          return entries.isEmpty() ? null : topology.stores().change(entries, token);
+        });
   }
 
   // ---- applying the cluster's stores to this node

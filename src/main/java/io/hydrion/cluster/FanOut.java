@@ -96,10 +96,17 @@ public final class FanOut {
    */
   public List<byte[]> run(List<byte[]> command, Budget budget) {
     long reserved = budget.bytes();
+    long until = clock.monotonicMillis() + RETRY_MILLIS_MAX;
     FailoverWait.Wait wait = null;
     while (true) {
+      long pauseNanos = RETRY_NANOS;
       try {
-        return askAll(command, budget);
+        List<byte[]> replies = askAll(cluster.view().topology(), command, budget);
+        if (replies != null) {
+          return replies;
+        } else if (clock.monotonicMillis() > until) {
+          throw new CommandError(ScatterGather.SLOTS_MOVING);
+        }
       } catch (CommandError e) {
         wait = wait == null ? cluster.proxy().beginWait(session) : wait;
         if (wait == null
@@ -107,27 +114,11 @@ public final class FanOut {
             || !wait.mayRetry()) {
           throw e;
         }
+        until = clock.monotonicMillis() + RETRY_MILLIS_MAX;
+        pauseNanos = TimeUnit.MILLISECONDS.toNanos(FailoverWait.POLL_MILLIS);
       }
       budget.release(budget.bytes() - reserved);
-      clock.park(TimeUnit.MILLISECONDS.toNanos(FailoverWait.POLL_MILLIS));
-      budget.check();
-    }
-  }
-
-  /** Repeats the command until all nodes have answered it under the same topology. */
-  private List<byte[]> askAll(List<byte[]> command, Budget budget) {
-    long until = clock.monotonicMillis() + RETRY_MILLIS_MAX;
-    long reserved = budget.bytes();
-    while (true) {
-      Topology topology = cluster.view().topology();
-      Round round = new Round(topology, command, budget);
-      if (round.ask(owners(topology))) {
-        return round.replies;
-      } else if (clock.monotonicMillis() > until) {
-        throw new CommandError(ScatterGather.SLOTS_MOVING);
-      }
-      budget.release(budget.bytes() - reserved);
-      clock.park(RETRY_NANOS);
+      clock.park(pauseNanos);
       budget.check();
     }
   }
@@ -178,70 +169,44 @@ public final class FanOut {
     }
   }
 
-  private static List<Node> owners(Topology topology) {
-    List<Node> owners = topology.slotOwners();
-    int covered =
-        owners.stream()
-            .filter(node -> !node.hasFailed())
-            .mapToInt(node -> topology.slots(node.id()).cardinality())
-            .sum();
-    if (covered < Slots.COUNT) {
+  /** Asks all primaries once. Returns their replies, or null if one has a different topology. */
+  private @Nullable List<byte[]> askAll(Topology topology, List<byte[]> command, Budget budget) {
+    if (topology.liveSlots().cardinality() < Slots.COUNT) {
       throw new CommandError(Errors.CLUSTER_DOWN);
     }
-    return owners;
-  }
+    List<Node> nodes = topology.slotOwners();
+    List<byte[]> replies = new ArrayList<>();
+    RespWriter out = new RespWriter();
+    out.array(command.size() + MARK_ARGUMENTS);
+    command.forEach(out::bulk);
+    // The third argument is unused, and keeps the message in its format.
+    List.of(MARK, Long.toString(topology.epoch()), "0", cluster.id()).forEach(out::bulk);
+    byte[] bytes = out.toBytes();
+    List<CompletableFuture<byte[]>> pending =
+        nodes.stream().map(node -> sender.apply(node, bytes)).toList();
 
-  /** One attempt to query all primaries, using a fixed topology. */
-  private final class Round {
-    final List<byte[]> replies = new ArrayList<>();
-    private final Topology topology;
-    private final List<byte[]> command;
-    private final Budget budget;
-
-    Round(Topology topology, List<byte[]> command, Budget budget) {
-      this.topology = topology;
-      this.command = command;
-      this.budget = budget;
-    }
-
-    /**
-     * Sends the command to the given nodes and collects their replies. Returns false if a node has
-     * a different topology.
-     */
-    boolean ask(List<Node> nodes) {
-      RespWriter out = new RespWriter();
-      out.array(command.size() + MARK_ARGUMENTS);
-      command.forEach(out::bulk);
-      // The third argument is unused, and keeps the message in its format.
-      List.of(MARK, Long.toString(topology.epoch()), "0", cluster.id()).forEach(out::bulk);
-      byte[] bytes = out.toBytes();
-      List<CompletableFuture<byte[]>> pending =
-          nodes.stream().map(node -> sender.apply(node, bytes)).toList();
-      boolean isComplete = true;
-      long replyBytes = 0;
-      for (int i = 0; i < nodes.size(); i++) {
-        byte[] reply = await(pending.get(i), budget);
-        String error = Replies.errorText(reply, reply.length);
-        if (error == null) {
-          replyBytes += reply.length;
-          replies.add(reply);
-          continue;
-        }
-        if (error.equals(Forwarder.IN_DOUBT)) {
-          // Report the node as unreachable instead of replying INDOUBT (outcome unknown), because a
-          // read is always safe to retry.
-          throw new CommandError(ForwardingTransport.UNREACHABLE);
-        } else if (!error.equals(ScatterGather.SLOTS_MOVING)) {
-          throw new CommandError(error);
-        }
-        cluster.learn(nodes.get(i).id());
-        isComplete = false;
+    long replyBytes = 0;
+    for (int i = 0; i < nodes.size(); i++) {
+      byte[] reply = await(pending.get(i), budget);
+      String error = Replies.errorText(reply, reply.length);
+      if (error == null) {
+        replyBytes += reply.length;
+        replies.add(reply);
+        continue;
       }
-      // Reserve memory for the replies only after all have arrived. Otherwise we could wait for
-      // memory that this node's own part of the query needs.
-      budget.reserve(replyBytes);
-      return isComplete;
+      if (error.equals(Forwarder.IN_DOUBT)) {
+        // Report the node as unreachable instead of replying INDOUBT (outcome unknown), because a
+        // read is always safe to retry.
+        throw new CommandError(ForwardingTransport.UNREACHABLE);
+      } else if (!error.equals(ScatterGather.SLOTS_MOVING)) {
+        throw new CommandError(error);
+      }
+      cluster.learn(nodes.get(i).id());
     }
+    // Reserve memory for the replies only after all have arrived. Otherwise we could wait for
+    // memory that this node's own part of the query needs.
+    budget.reserve(replyBytes);
+    return replies.size() == nodes.size() ? replies : null;
   }
 
   /**
@@ -266,7 +231,7 @@ public final class FanOut {
     if (epoch != topology.epoch()) {
       throw new CommandError(ScatterGather.SLOTS_MOVING);
     }
-    Part part = new Part(cluster, topology, mark);
+    Part part = new Part(cluster, epoch, topology.slots(cluster.id()), mark);
     part.confirm();
     return part;
   }
@@ -274,24 +239,10 @@ public final class FanOut {
   /**
    * The slots that one node answers for in a fan-out. The node may also hold keys of other slots.
    * Thread-safe.
+   *
+   * @param argc the command's argument count, excluding the fan-out marker
    */
-  public static final class Part {
-    private final Cluster cluster;
-    private final long epoch;
-    private final BitSet slots;
-    private final int argc;
-
-    private Part(Cluster cluster, Topology topology, int argc) {
-      this.cluster = cluster;
-      epoch = topology.epoch();
-      slots = topology.slots(cluster.id());
-      this.argc = argc;
-    }
-
-    /** The command's argument count, excluding the fan-out marker. */
-    public int argc() {
-      return argc;
-    }
+  public record Part(Cluster cluster, long epoch, BitSet slots, int argc) {
 
     public boolean contains(int slot) {
       return slots.get(slot);

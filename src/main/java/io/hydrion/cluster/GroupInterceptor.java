@@ -137,17 +137,14 @@ final class GroupInterceptor extends ClusterInterceptor {
 
   /** Whether a command or a transaction reads or changes anything that is replicated. */
   private static boolean usesData(Request request) {
-    boolean[] uses = {false};
-    request.forEachCommand(
+    return request.anyCommand(
         each ->
-            uses[0] |=
-                !each.isGlobal()
-                    || each.command().has(CommandFlags.WRITE)
-                    || each.command().has(CommandFlags.MAY_REPLICATE)
-                    || each.command().has(CommandTrait.READS_STORES)
-                    || each.command().has(CommandTrait.READS_FUNCTIONS)
-                    || ScatterGather.isForAll(each));
-    return uses[0];
+            !each.isGlobal()
+                || each.command().has(CommandFlags.WRITE)
+                || each.command().has(CommandFlags.MAY_REPLICATE)
+                || each.command().has(CommandTrait.READS_STORES)
+                || each.command().has(CommandTrait.READS_FUNCTIONS)
+                || ScatterGather.isForAll(each));
   }
 
   /**

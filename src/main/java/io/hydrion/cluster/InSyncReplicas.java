@@ -15,6 +15,7 @@ import io.hydrion.util.Scheduler;
 import io.hydrion.util.time.Clock;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -129,7 +130,12 @@ public final class InSyncReplicas {
       samples.pollFirstEntry();
     }
     Set<String> told = new HashSet<>();
-    Set<String> listed = listed();
+    // Replication clients that the topology does not list are never failover candidates.
+    Node self = view.self();
+    List<String> listed =
+        self == null
+            ? List.of()
+            : view.topology().replicas(self.id()).stream().map(Node::id).toList();
     for (Replica replica : replicas.connected()) {
       String name = replica.nodeId();
       if (listed.contains(name)
@@ -213,21 +219,6 @@ public final class InSyncReplicas {
     members.keySet().removeIf(name -> refusesFailover(view, name) && !refusesFailover(next, name));
     view = next;
     updateLagDeadline(clock.nanos());
-  }
-
-  /**
-   * The IDs of this node's replicas in the topology. Other replication clients are never failover
-   * candidates.
-   */
-  private Set<String> listed() {
-    Set<String> names = new HashSet<>();
-    Node self = view.self();
-    if (self != null) {
-      for (Node node : view.topology().replicas(self.id())) {
-        names.add(node.id());
-      }
-    }
-    return names;
   }
 
   /**

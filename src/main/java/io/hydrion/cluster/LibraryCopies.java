@@ -1,5 +1,6 @@
 package io.hydrion.cluster;
 
+import io.hydrion.cluster.topology.Futures;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.durability.LibraryFiles;
 import io.hydrion.memory.Heap;
@@ -179,15 +180,8 @@ public final class LibraryCopies {
    * the code's length and a chunk of it, and {@code SAVE digest node} once the code is saved here.
    */
   public CompletableFuture<byte[]> answer(byte[] question) {
-    return CompletableFuture.supplyAsync(
-        () -> {
-          try {
-            return answer(Bytes.string(question).split(" ", -1));
-          } catch (IOException e) {
-            throw new CompletionException(e);
-          }
-        },
-        Thread::startVirtualThread);
+    return Futures.call(
+        Thread::startVirtualThread, () -> answer(Bytes.string(question).split(" ", -1)));
   }
 
   private byte[] answer(String[] words) throws IOException {

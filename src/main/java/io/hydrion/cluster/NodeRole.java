@@ -6,7 +6,6 @@ import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.Slots;
-import java.util.BitSet;
 import java.util.Objects;
 
 /** Makes this node's replication follow the role that the topology assigns to it. */
@@ -58,9 +57,7 @@ final class NodeRole {
     Node old = cluster.view().self();
     Node primary = link != null && link.isUp() && old != null ? next.node(primaryOf(old)) : null;
     if (primary != null && primary.isPrimary() && !primary.hasFailed()) {
-      BitSet all = new BitSet();
-      all.set(0, Slots.COUNT);
-      replication.setCopied(all, true);
+      replication.setCopied(Slots.all(), true);
     }
     replication.setUnsynced();
   }

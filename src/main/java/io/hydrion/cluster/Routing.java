@@ -1,8 +1,12 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.config.Directives.CLUSTER_ALLOW_PUBSUBSHARD_WHEN_DOWN;
+import static io.hydrion.config.Directives.CLUSTER_ALLOW_READS_WHEN_DOWN;
+
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyView;
+import io.hydrion.config.Settings;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.spec.CommandFlags;
@@ -62,15 +66,8 @@ final class Routing implements Request.Route {
    *
    * @param isUp whether the node may serve its slots at all
    * @param isSynced whether, as a replica, it has the data of its primary
-   * @param mayReadWhenDown as {@code cluster-allow-reads-when-down} says
-   * @param mayPublishWhenDown as {@code cluster-allow-pubsubshard-when-down} says
    */
-  Verdict decide(
-      Request request,
-      boolean isUp,
-      boolean isSynced,
-      boolean mayReadWhenDown,
-      boolean mayPublishWhenDown) {
+  Verdict decide(Request request, boolean isUp, boolean isSynced, Settings settings) {
     if (slot == NONE) {
       return Verdict.RUN;
     }
@@ -80,7 +77,8 @@ final class Routing implements Request.Route {
     } else if (isCrossing) {
       return Verdict.CROSS_SLOT;
     } else if (!isUp) {
-      if (isChannel ? !mayPublishWhenDown : !mayReadWhenDown) {
+      if (!settings.get(
+          isChannel ? CLUSTER_ALLOW_PUBSUBSHARD_WHEN_DOWN : CLUSTER_ALLOW_READS_WHEN_DOWN)) {
         return Verdict.DOWN;
       } else if (!isChannel && request.isWrite()) {
         return Verdict.READS_ONLY;

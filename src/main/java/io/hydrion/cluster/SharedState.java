@@ -10,6 +10,7 @@ import io.hydrion.config.Directive;
 import io.hydrion.config.Directives;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.session.Session;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.security.acl.AclRules;
 import io.hydrion.security.acl.RuleException;
 import io.hydrion.security.acl.User;
@@ -273,22 +274,24 @@ public final class SharedState {
 
   /** Creates or changes a user on all nodes (ACL SETUSER). */
   public @Nullable String setUser(String name, List<String> rules) {
-    return cluster.retryOnConflict(() -> trySetUser(name, rules), TopologyChange.Share.CONFLICT);
+    try {
+      cluster.revise("users", (topology, token) -> userChange(name, rules));
+    } catch (CommandError e) {
+      return e.getMessage();
+    }
+    cluster.quorum().saveEverywhere();
+    return null;
   }
 
-  private @Nullable String trySetUser(String name, List<String> rules) {
+  private synchronized TopologyChange.Share userChange(String name, List<String> rules) {
     String key = USER + name;
-    String expected;
-    String definition;
-    synchronized (this) {
-      expected = applied.getOrDefault(key, "");
-      try {
-        definition = users.rulesAfter(name, rules).definition();
-      } catch (RuleException e) {
-        return "ERR " + e.getMessage();
-      }
+    try {
+      return new TopologyChange.Share(
+          Map.of(key, users.rulesAfter(name, rules).definition()),
+          Map.of(key, applied.getOrDefault(key, "")));
+    } catch (RuleException e) {
+      throw new CommandError("ERR " + e.getMessage());
     }
-    return share(Map.of(key, definition), Map.of(key, expected));
   }
 
   /** Deletes users on all nodes (ACL DELUSER). */

@@ -1,7 +1,5 @@
 package io.hydrion.cluster;
 
-import static io.hydrion.config.Directives.CLUSTER_ALLOW_PUBSUBSHARD_WHEN_DOWN;
-import static io.hydrion.config.Directives.CLUSTER_ALLOW_READS_WHEN_DOWN;
 
 import io.hydrion.cluster.proxy.Forwarder;
 import io.hydrion.cluster.proxy.Proxy;
@@ -81,15 +79,11 @@ final class SlotInterceptor extends ClusterInterceptor {
    * because the new owner would miss its changes, or its reply would be out of date.
    */
   private static boolean awaitsHandover(Request request, TopologyView view) {
-    boolean[] awaits = {false};
-    if (view.isHolding()) {
-      awaits[0] = request.hasFlag(CommandFlags.UNDECLARED_KEYS);
-      boolean isForwarded = request.session().peer() == Session.Peer.NODE;
-      request.forEachCommand(
-          each ->
-              awaits[0] |= ScatterGather.needsAllShards(each) && (isForwarded || each.isWrite()));
-    }
-    return awaits[0];
+    boolean isForwarded = request.session().peer() == Session.Peer.NODE;
+    return view.isHolding()
+        && (request.hasFlag(CommandFlags.UNDECLARED_KEYS)
+            || request.anyCommand(
+                each -> ScatterGather.needsAllShards(each) && (isForwarded || each.isWrite())));
   }
 
   @Override
@@ -125,16 +119,13 @@ final class SlotInterceptor extends ClusterInterceptor {
   private static boolean needsClusterState(Request request) {
     Session session = request.session();
     boolean isForThisNode = session.cluster().isDirect() && session.peer() == Session.Peer.CLIENT;
-    boolean[] needs = {false};
-    request.forEachCommand(
+    return request.anyCommand(
         each ->
-            needs[0] |=
-                each.command().keySpecs().isEmpty()
-                    && !each.command().has(CommandFlags.LOADING)
-                    && (ScatterGather.isForAll(each)
-                        ? !isForThisNode
-                        : !each.isGlobal() || each.command().has(CommandTrait.READS_STORES)));
-    return needs[0];
+            each.command().keySpecs().isEmpty()
+                && !each.command().has(CommandFlags.LOADING)
+                && (ScatterGather.isForAll(each)
+                    ? !isForThisNode
+                    : !each.isGlobal() || each.command().has(CommandTrait.READS_STORES)));
   }
 
   private @Nullable String refuseSlot(Request request, TopologyView view) {
@@ -191,7 +182,7 @@ final class SlotInterceptor extends ClusterInterceptor {
     request.route(routing);
     boolean hasLease = cluster.hasLease();
     boolean isUp = view.isUp() && hasLease;
-    Routing.Verdict verdict = decide(request, routing, isUp);
+    Routing.Verdict verdict = routing.decide(request, isUp, cluster.isSynced(), settings);
     if ((verdict.isDown() && redirectsWithoutLease(view, routing.slot()))
         || (verdict == Routing.Verdict.NOT_SYNCED && proxy.serves(request.session()))) {
       verdict = Routing.Verdict.MOVED;
@@ -235,13 +226,10 @@ final class SlotInterceptor extends ClusterInterceptor {
   }
 
   private static boolean usesLibraries(Request request) {
-    boolean[] uses = {false};
-    request.forEachCommand(
+    return request.anyCommand(
         each ->
-            uses[0] |=
-                each.command().has(CommandTrait.REPLACEABLE_CODE)
-                    || each.command().has(CommandTrait.READS_FUNCTIONS));
-    return uses[0];
+            each.command().has(CommandTrait.REPLACEABLE_CODE)
+                || each.command().has(CommandTrait.READS_FUNCTIONS));
   }
 
   /**
@@ -252,9 +240,7 @@ final class SlotInterceptor extends ClusterInterceptor {
     if (!proxy.serves(request.session()) || request.session().watched().watchedKeys() > 0) {
       return false;
     }
-    boolean[] usesCode = {false};
-    request.forEachCommand(each -> usesCode[0] |= each.command().runsScript());
-    return usesCode[0]
+    return request.anyCommand(each -> each.command().runsScript())
         && view.topology().owner(0) != null
         && view.topology().slotOwners().stream().noneMatch(view::isSelf);
   }
@@ -277,7 +263,8 @@ final class SlotInterceptor extends ClusterInterceptor {
   private @Nullable String refuseCall(Request request, TopologyView view, boolean isUp) {
     Routing routing = new Routing(view);
     request.route(routing);
-    return scriptError(request, decide(request, routing, isUp), routing.slot());
+    return scriptError(
+        request, routing.decide(request, isUp, cluster.isSynced(), settings), routing.slot());
   }
 
   /**
@@ -300,15 +287,6 @@ final class SlotInterceptor extends ClusterInterceptor {
             : Glob.slotOfTag(
                 request.bytes(pattern), request.offset(pattern), request.length(pattern));
     return slot < 0 || !view.serves(slot);
-  }
-
-  private Routing.Verdict decide(Request request, Routing routing, boolean isUp) {
-    return routing.decide(
-        request,
-        isUp,
-        cluster.isSynced(),
-        settings.get(CLUSTER_ALLOW_READS_WHEN_DOWN),
-        settings.get(CLUSTER_ALLOW_PUBSUBSHARD_WHEN_DOWN));
   }
 
   /**

@@ -224,7 +224,7 @@ final class FullSyncSnapshot {
 
   /** Returns the output to which the snapshot is written. */
   Disk.Output output() {
-    return new Disk.Output() {
+    return new Disk.Pipe() {
       @Override
       // only one thread writes the snapshot
       public void write(byte[] a, int off, int len, int kept) {
@@ -241,14 +241,6 @@ final class FullSyncSnapshot {
           byte[] piece = Bytes.copy(a, off + at, Math.min(PIECE, kept - at));
           readers.forEach(reader -> reader.relay(piece));
         }
-      }
-
-      @Override
-      public void sync() {} // a temporary full sync file need not be durable
-
-      @Override
-      public void truncate(long size) {
-        throw new UnsupportedOperationException();
       }
 
       @Override

@@ -56,17 +56,9 @@ public final class LibraryFiles {
   }
 
   private void write(String name, byte[] content) throws IOException {
-    if (disk.exists(directory.resolve(name))) {
-      return;
+    if (!disk.exists(directory.resolve(name))) {
+      disk.replace(directory.resolve(name), directory.resolve(UNFINISHED), content);
     }
-    Path unfinished = directory.resolve(UNFINISHED);
-    disk.delete(unfinished);
-    try (Disk.Output out = disk.create(unfinished)) {
-      out.write(content, 0, content.length);
-      out.sync();
-    }
-    disk.rename(unfinished, directory.resolve(name));
-    disk.syncDirectory(directory);
   }
 
   /** Deletes the code whose digest is not needed. */

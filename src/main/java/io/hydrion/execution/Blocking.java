@@ -5,7 +5,6 @@ import io.hydrion.execution.session.BlockedClient;
 import io.hydrion.execution.session.BlockedClients;
 import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.DatabaseKey;
-import io.hydrion.execution.session.InterruptedRead;
 import io.hydrion.execution.session.ReplyBarrier;
 import io.hydrion.execution.session.Session;
 import io.hydrion.memory.OwnedBytes;
@@ -295,7 +294,7 @@ public final class Blocking {
 
   /** Ends a wait with an error, unless it has already ended. */
   public void refuse(BlockedClient waiter, String error) {
-    if (end(waiter, out -> out.error(InterruptedRead.errorFor(waiter, error)), false)) {
+    if (end(waiter, out -> executor.interrupt(waiter, error, out), false)) {
       countFailure(waiter);
     }
   }

@@ -4,7 +4,6 @@ import io.hydrion.execution.change.PostCommandTasks;
 import io.hydrion.execution.session.BlockedClient;
 import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.DatabaseKey;
-import io.hydrion.execution.session.InterruptedRead;
 import io.hydrion.execution.session.PendingReplies;
 import io.hydrion.execution.session.ReplyBarrier;
 import io.hydrion.execution.session.Session;
@@ -195,6 +194,16 @@ public final class CommandExecutor {
       return current.refuse(request);
     } finally {
       worker.locks().release();
+    }
+  }
+
+  /** Writes the reply of a blocked client whose wait ends with an error. */
+  void interrupt(BlockedClient waiter, String error, RespWriter out) {
+    CommandInterceptor current = interceptor;
+    if (current == null) {
+      out.error(error);
+    } else {
+      current.interrupt(waiter, error, out);
     }
   }
 
@@ -433,7 +442,7 @@ public final class CommandExecutor {
       if (refusal == null) {
         invoke(worker, request, out);
       } else {
-        out.error(InterruptedRead.errorFor(waiter, refusal));
+        interrupt(waiter, refusal, out);
       }
       return request.suspension().waits() || !blocking.finish(waiter)
           ? null

@@ -1,5 +1,6 @@
 package io.hydrion.execution;
 
+import io.hydrion.execution.session.BlockedClient;
 import io.hydrion.protocol.RespWriter;
 import org.jspecify.annotations.Nullable;
 
@@ -30,6 +31,11 @@ public interface CommandInterceptor {
   /** Whether this server is a primary, so that a failover can take back what it shows. */
   default boolean isPrimary() {
     return false;
+  }
+
+  /** Writes the reply of a blocked client whose wait ends with an error. */
+  default void interrupt(BlockedClient waiter, String error, RespWriter out) {
+    out.error(error);
   }
 
   /** The error to reply in place of running a command; null when it may run. */

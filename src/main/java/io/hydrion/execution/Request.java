@@ -23,6 +23,7 @@ import io.hydrion.util.time.Clock;
 import java.nio.ByteBuffer;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
+import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -437,6 +438,13 @@ public final class Request extends RequestArguments {
     } finally {
       worker.endNested();
     }
+  }
+
+  /** Whether this command or, for EXEC, one of the queued commands passes a test. */
+  public boolean anyCommand(Predicate<Request> test) {
+    boolean[] found = {false};
+    forEachCommand(each -> found[0] = found[0] || test.test(each));
+    return found[0];
   }
 
   /** Whether the command is part of a transaction or script that is running. */

@@ -1,6 +1,7 @@
 package io.hydrion.script;
 
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.Arguments;
 import io.hydrion.protocol.spec.CommandFlags;
@@ -9,9 +10,10 @@ import io.hydrion.script.FunctionLibrary.Function;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import io.hydrion.util.text.UserData;
-import java.lang.ref.Reference;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -21,6 +23,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -78,6 +81,9 @@ public final class Functions {
     /** The {@linkplain Function#owner owners} of the registered functions' data. */
     final Set<Object> owners = ConcurrentHashMap.newKeySet();
 
+    /** The libraries of each {@linkplain Functions#reserve reservation}, by its holder. */
+    final Map<Object, List<FunctionLibrary>> reserved = new HashMap<>();
+
     volatile long codeBytes;
     volatile @Nullable LuaHost host;
     @Nullable FunctionLoader loader;
@@ -115,8 +121,27 @@ public final class Functions {
     void forgetUnusedData() {
       LuaHost current = host;
       if (current != null) {
-        current.lua().forgetOwners(owner -> !owners.contains(owner));
+        Set<Object> waiting =
+            reserved.values().stream()
+                .flatMap(List::stream)
+                .flatMap(library -> library.functions().values().stream())
+                .map(Function::owner)
+                .collect(Collectors.toSet());
+        current.lua().forgetOwners(owner -> !owners.contains(owner) && !waiting.contains(owner));
       }
+    }
+
+    /** Adds a reserved library, and returns false if none has this code. */
+    boolean addReserved(byte[] code) throws InvalidScriptException {
+      for (List<FunctionLibrary> waiting : reserved.values()) {
+        for (int i = 0; i < waiting.size(); i++) {
+          if (Arrays.equals(waiting.get(i).code(), code)) {
+            add(List.of(waiting.remove(i)));
+            return true;
+          }
+        }
+      }
+      return false;
     }
 
     private void put(FunctionLibrary library) {
@@ -203,19 +228,31 @@ public final class Functions {
     return draft;
   }
 
-  /** Fails unless libraries can be loaded beside the present ones, which stay as they are. */
-  public void checkFit(List<byte[]> codes) throws InvalidScriptException {
+  /**
+   * Loads the libraries of a {@link #draft} beside the present ones, but leaves their functions
+   * unregistered. Until {@link #release}, {@link #follow} can add them without needing memory.
+   *
+   * @param holder identifies the reservation, which replaces its earlier one
+   * @throws CommandError if a library cannot be loaded
+   */
+  public void reserve(Object holder, List<FunctionLibrary> libraries) {
     State current = state;
-    // Lua's memory is only estimated, so a second copy of each library serves as a margin.
-    List<FunctionLibrary> held = new ArrayList<>();
+    release(holder);
+    List<FunctionLibrary> loaded = new ArrayList<>();
+    current.reserved.put(holder, loaded);
     try {
-      for (byte[] code : codes) {
-        held.add(read(current, code, Set.of(), false));
-        held.add(read(current, code, Set.of(), false));
+      for (FunctionLibrary library : libraries) {
+        loaded.add(read(current, library.code(), Set.of(), false));
       }
-    } finally {
-      Reference.reachabilityFence(held);
-      current.forgetUnusedData();
+    } catch (InvalidScriptException e) {
+      throw new CommandError("ERR " + e.getMessage());
+    }
+  }
+
+  /** Drops what is left of a {@linkplain #reserve reservation}, if there is one. */
+  public void release(Object holder) {
+    if (state.reserved.remove(holder) != null) {
+      state.forgetUnusedData();
     }
   }
 
@@ -232,12 +269,14 @@ public final class Functions {
         .filter(library -> !library.digest().equals(listed.get(library.name())))
         .forEach(library -> current.remove(library.name()));
     current.forgetUnusedData();
-    if (current.libraries.isEmpty()) {
+    if (current.libraries.isEmpty() && current.reserved.isEmpty()) {
       state = new State();
     }
     for (byte[] code : added) {
       try {
-        load(code, true, false);
+        if (!state.addReserved(code)) {
+          load(code, true, false);
+        }
       } catch (InvalidScriptException e) {
         LOG.warn(
             "Cannot load a library of the cluster: {}",

@@ -243,7 +243,7 @@ public final class Keyspace {
   }
 
   /**
-   * Runs a short read-only task under the locks of a set of shards.
+   * Runs a short task that changes no key under the locks of a set of shards.
    *
    * @throws ShardBusyException on an event loop or timer; see {@link ShardLocks#lockOrDefer}
    */

@@ -1,6 +1,8 @@
 package io.hydrion.util;
 
+import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.List;
 
 /**
  * The hash slot of a key: the CRC16 (XMODEM) of its hash tag, or of the whole key, modulo {@value
@@ -67,6 +69,33 @@ public final class Slots {
   public static BitSet only(int slot) {
     BitSet slots = new BitSet();
     slots.set(slot);
+    return slots;
+  }
+
+  /** Consecutive slots, from the first to the last one inclusive. */
+  public record Range(int first, int last) {
+    /** Formats the range as in CLUSTER NODES: {@code 0-5460}, or {@code 7000} for one slot. */
+    @Override
+    public String toString() {
+      return first == last ? Integer.toString(first) : first + "-" + last;
+    }
+  }
+
+  /** Splits a set of slots into its ranges, in ascending order. */
+  public static List<Range> ranges(BitSet slots) {
+    List<Range> ranges = new ArrayList<>();
+    for (int first = slots.nextSetBit(0); first >= 0; ) {
+      int end = slots.nextClearBit(first);
+      ranges.add(new Range(first, end - 1));
+      first = slots.nextSetBit(end);
+    }
+    return ranges;
+  }
+
+  /** Returns a new set of all slots. */
+  public static BitSet all() {
+    BitSet slots = new BitSet();
+    slots.set(0, COUNT);
     return slots;
   }
 }

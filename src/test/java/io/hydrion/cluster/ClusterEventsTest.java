@@ -344,6 +344,27 @@ class ClusterEventsTest extends TwoNodes {
   }
 
   @Test
+  void scavenge_dropsThePrimarysHiddenCopies_andNothingOnAReplica() throws Exception {
+    Hydrion replica = join();
+    call(first, "CONFIG SET repl-diskless-sync-delay 0");
+    call(replica, "CLUSTER REPLICATE " + id(first));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> call(first, "INFO replication").contains("state=online"));
+    call(first, "EVENT.APPEND b moved-event");
+    call(first, "EVENT.APPEND c stays");
+    move("b", first, second);
+
+    assertThat(call(replica, "EVENT.SCAVENGE")).doesNotContain("ERR");
+    assertThat(call(first, "EVENT.SCAVENGE")).doesNotContain("ERR");
+
+    await().atMost(AWAIT_TIMEOUT).until(() -> call(replica, "DISK.PURGE").equals("OK"));
+    assertThat(filesWith(replica, "moved-event")).isEmpty();
+    assertThat(filesWith(replica, "stays")).isNotEmpty();
+    assertThat(call(second, "EVENT.READ b")).contains("moved-event");
+  }
+
+  @Test
   void backwardReadsFiltersAndRetention_spanNodes() {
     for (int i = 0; i < 3; i++) {
       append(first, "a", i);

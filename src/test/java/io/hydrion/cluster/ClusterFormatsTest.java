@@ -185,13 +185,6 @@ class ClusterFormatsTest {
     return type.getName().substring(type.getName().lastIndexOf('.') + 1).replace('$', '.');
   }
 
-  private static Class<?> topologyParts() {
-    return Arrays.stream(ClusterJson.class.getDeclaredClasses())
-        .filter(type -> type.getSimpleName().equals("Parts"))
-        .findFirst()
-        .orElseThrow();
-  }
-
   /** Returns the name of a type, and adds a line for each of our types that it consists of. */
   private String describe(Type type) {
     if (type instanceof ParameterizedType generic) {
@@ -213,7 +206,8 @@ class ClusterFormatsTest {
     } else if (type.isSealed()) {
       return Arrays.stream(type.getPermittedSubclasses()).map(this::describe).sorted();
     }
-    return Arrays.stream((type == Topology.class ? topologyParts() : type).getRecordComponents())
+    return Arrays.stream(
+            (type == Topology.class ? Topology.Parts.class : type).getRecordComponents())
         .map(
             part ->
                 describe(part.getGenericType())
@@ -232,7 +226,7 @@ class ClusterFormatsTest {
     }
     Class<?> plain = (Class<?>) type;
     if (plain == Topology.class) {
-      return ClusterJson.read(ClusterJson.write(sample(topologyParts())), Topology.class);
+      return ClusterJson.read(ClusterJson.write(sample(Topology.Parts.class)), Topology.class);
     } else if (plain.isEnum()) {
       return plain.getEnumConstants()[0];
     } else if (plain.isRecord()) {

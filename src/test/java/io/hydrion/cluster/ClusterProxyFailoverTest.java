@@ -13,6 +13,7 @@ import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.Errors;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawSocket;
+import io.hydrion.testing.TestNodes;
 import io.hydrion.testing.TestSocket;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -327,7 +328,7 @@ class ClusterProxyFailoverTest extends TwoNodes {
     ScriptedOwner() throws IOException {
       port.setSoTimeout(TIMEOUT_MILLIS);
       second.close();
-      NodeInfo info = new NodeInfo("127.0.0.1", port.getLocalPort(), 2, "", "", 0);
+      NodeInfo info = TestNodes.info("127.0.0.1", port.getLocalPort(), 2, "", "", 0);
       authority.propose(new TopologyChange.Join(owner, info)).join();
     }
 

@@ -11,6 +11,7 @@ import io.hydrion.config.Config;
 import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.testing.Integration;
+import io.hydrion.testing.TestNodes;
 import io.hydrion.testing.TestSocket;
 import io.hydrion.testing.WireClient;
 import io.hydrion.util.Bytes;
@@ -153,7 +154,7 @@ class ClusterProxyLoadTest extends TwoNodes {
   private ServerSocket addSilentOwner(String key) throws IOException {
     ServerSocket port = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
     String id = "f".repeat(40);
-    NodeInfo info = new NodeInfo("127.0.0.1", port.getLocalPort(), 2, "", "", 0);
+    NodeInfo info = TestNodes.info("127.0.0.1", port.getLocalPort(), 2, "", "", 0);
     BitSet slots = new BitSet();
     slots.set(slot(key));
     authority.propose(new TopologyChange.Join(id, info)).join();

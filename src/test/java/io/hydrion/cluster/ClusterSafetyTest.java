@@ -14,6 +14,7 @@ import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.security.acl.NodeLogin;
 import io.hydrion.security.acl.Users;
 import io.hydrion.testing.RawSocket;
+import io.hydrion.testing.TestNodes;
 import io.hydrion.testing.TestSocket;
 import io.hydrion.util.Bytes;
 import java.io.BufferedReader;
@@ -73,7 +74,7 @@ class ClusterSafetyTest extends TwoNodes {
     authority
         .propose(
             new TopologyChange.Join(
-                id(first), new NodeInfo("127.0.0.1", empty.port(), 1, "", "", 1)))
+                id(first), TestNodes.info("127.0.0.1", empty.port(), 1, "", "", 1)))
         .join();
 
     await()
@@ -178,7 +179,7 @@ class ClusterSafetyTest extends TwoNodes {
     String id = "e".repeat(40);
     BitSet slots = new BitSet();
     slots.set(slot("c"));
-    NodeInfo info = new NodeInfo("127.0.0.1", impostor.getLocalPort(), 2, "", "", 0);
+    NodeInfo info = TestNodes.info("127.0.0.1", impostor.getLocalPort(), 2, "", "", 0);
     authority.propose(new TopologyChange.Join(id, info)).join();
     authority.propose(new TopologyChange.Assign(slots, id, true)).join();
     client.getOutputStream().write(RawSocket.encode("SET", "c", "private"));
@@ -306,7 +307,7 @@ class ClusterSafetyTest extends TwoNodes {
       authority
           .propose(
               new TopologyChange.Join(
-                  id(second), new NodeInfo("127.0.0.2", second.port(), 1, "", "", 1)))
+                  id(second), TestNodes.info("127.0.0.2", second.port(), 1, "", "", 1)))
           .join();
       assertThatThrownBy(() -> client.getConnection().getOne()).hasMessageStartingWith("INDOUBT");
     }

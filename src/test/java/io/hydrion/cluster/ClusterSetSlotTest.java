@@ -3,7 +3,10 @@ package io.hydrion.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
 import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.engine.EngineParts;
+import io.hydrion.util.Slots;
 import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -58,6 +61,16 @@ class ClusterSetSlotTest extends TwoNodes {
     call(second, "CONFIG SET maxmemory 1mb");
     assertThat(call(first, SET_SLOT + "MIGRATING " + id(second))).contains("failed", "maxmemory");
     assertThat(call(first, "EXISTS b {b}2")).isEqualTo("2");
+  }
+
+  @Test
+  void slotOfARunningNode_isNotClaimed_byANodeThatHasFoundItFree() {
+    call(first, "SET b 1");
+
+    assertThat(EngineParts.migrations(TestServers.engine(second)).claim(Slots.only(slot("b"))))
+        .endsWith("is already busy");
+
+    assertThat(call(first, "GET b")).isEqualTo("1");
   }
 
   @Test

@@ -8,9 +8,9 @@ import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.cluster.topology.LocalQuorum;
 import io.hydrion.cluster.topology.MetadataQuorum;
-import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
+import io.hydrion.testing.TestNodes;
 import io.hydrion.util.Slots;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -139,7 +139,7 @@ public abstract class TwoNodes {
     String id = "f".repeat(40);
     call(primary, "CONFIG SET min-replicas-sync-timeout 20");
     authority
-        .propose(new TopologyChange.Join(id, new NodeInfo("127.0.0.1", 1, 2, "", "", 0)))
+        .propose(new TopologyChange.Join(id, TestNodes.info("127.0.0.1", 1, 2, "", "", 0)))
         .join();
     authority.propose(new TopologyChange.Replicate(id, id(primary))).join();
     authority.propose(new TopologyChange.InSync(id(primary), Set.of(id), 0)).join();

@@ -8,7 +8,7 @@ import java.io.IOException;
 import java.util.Arrays;
 
 /** An output that parses the RESP bytes written to it into commands. Not thread-safe. */
-final class CommandSplitter implements Disk.Output {
+final class CommandSplitter implements Disk.Pipe {
   private static final int KEPT_MAX = 1 << 20;
   private static final int BUFFER_MAX = Integer.MAX_VALUE - 64;
 
@@ -71,15 +71,4 @@ final class CommandSplitter implements Disk.Output {
   public long size() {
     return passed;
   }
-
-  @Override
-  public void sync() {}
-
-  @Override
-  public void truncate(long size) {
-    throw new UnsupportedOperationException();
-  }
-
-  @Override
-  public void close() {}
 }

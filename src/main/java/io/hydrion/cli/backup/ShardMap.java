@@ -2,7 +2,6 @@ package io.hydrion.cli.backup;
 
 import io.hydrion.util.Slots;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -54,13 +53,7 @@ record ShardMap(boolean isCluster, boolean isGroup, List<Member> nodes) {
   }
 
   static List<String> ranges(BitSet slots) {
-    List<String> ranges = new ArrayList<>();
-    for (int first = slots.nextSetBit(0); first >= 0; ) {
-      int end = slots.nextClearBit(first);
-      ranges.add(first + "-" + (end - 1));
-      first = slots.nextSetBit(end);
-    }
-    return ranges;
+    return Slots.ranges(slots).stream().map(range -> range.first() + "-" + range.last()).toList();
   }
 
   /** Whether each slot is in exactly one of the sets. */

@@ -1,5 +1,6 @@
 package io.hydrion.cli.backup;
 
+import io.hydrion.persistence.rdb.FunctionDump;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
@@ -12,8 +13,8 @@ import java.util.Set;
 import java.util.stream.IntStream;
 
 /**
- * Compares all keys, expiry times and functions of two deployments, and copies the vector sets that
- * differ. Belongs to one thread.
+ * Compares all keys, expiry times and functions of two deployments, and copies what replication
+ * leaves out: changes of vector sets, and of a cluster's functions. Belongs to one thread.
  */
 final class Verification {
   /**
@@ -176,12 +177,23 @@ final class Verification {
       }
     }
     for (NodeClient node : target.primaries()) {
-      List<ByteKey> found = node.functions().stream().map(ByteKey::new).toList();
-      if (found.size() != names.size() || !codes.containsAll(found)) {
+      // A Hydrion cluster keeps its functions in its topology, so their changes are not replicated.
+      if (source.map().isCluster() && codes.size() == names.size() && !has(node, codes, names)) {
+        byte[] dump = FunctionDump.of(codes.stream().map(ByteKey::bytes).toList());
+        node.call("FUNCTION", "RESTORE", dump, "FLUSH");
+      }
+      if (!has(node, codes, names)) {
         differs("the functions");
         return;
       }
     }
+  }
+
+  /** Whether a node has one of the given libraries for each name, and no others. */
+  private static boolean has(NodeClient node, Set<ByteKey> codes, Set<String> names)
+      throws IOException {
+    List<ByteKey> found = node.functions().stream().map(ByteKey::new).toList();
+    return found.size() == names.size() && codes.containsAll(found);
   }
 
   private void differs(String what) {

@@ -2,15 +2,12 @@ package io.hydrion.cluster.agent;
 
 import io.hydrion.cluster.gossip.Gossip;
 import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
-import io.hydrion.cluster.gossip.Membership;
+import io.hydrion.cluster.gossip.Seeds;
 import io.hydrion.cluster.topology.Node;
-import io.hydrion.cluster.topology.Topology;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -18,26 +15,19 @@ import org.jspecify.annotations.Nullable;
 /**
  * Looks up the addresses of other nodes from gossip, the seed nodes and the topology. Thread-safe.
  */
-record AddressBook(
-    String id,
-    Gossip gossip,
-    Membership membership,
-    RandomGenerator random,
-    Supplier<Topology> topology,
-    Supplier<Topology> lastKnown,
-    Supplier<? extends Collection<MemberMetadata>> reachedSeeds) {
+record AddressBook(AgentState state, Gossip gossip, RandomGenerator random, Seeds seeds) {
   /** The bus address of a node: where gossip or the seeds have seen it, or the topology has it. */
   @Nullable String address(String node) {
     MemberMetadata metadata = gossip.find(node);
     if (metadata != null) {
       return metadata.address();
     }
-    for (MemberMetadata seed : reachedSeeds.get()) {
+    for (MemberMetadata seed : seeds.reached()) {
       if (seed.id().equals(node)) {
         return seed.address();
       }
     }
-    Node listed = topology.get().node(node);
+    Node listed = state.topology().node(node);
     return listed == null ? null : listed.busAddress();
   }
 
@@ -46,18 +36,19 @@ record AddressBook(
    * address changes, gossip may have found only part of the cluster, so a node without a lease also
    * tries the addresses in its last known topology.
    */
-  @Nullable String anyAddress(boolean hasLease) {
+  @Nullable String anyAddress() {
     Map<String, String> byId = new HashMap<>();
     nearby()
         .filter(
             other ->
-                !other.id().equals(id) && Objects.equals(other.cluster(), membership.cluster()))
+                !other.id().equals(state.id)
+                    && Objects.equals(other.cluster(), state.membership.cluster()))
         .forEach(other -> byId.put(other.id(), other.address()));
-    if (byId.isEmpty() || !hasLease) {
-      for (Node node : lastKnown.get().nodes()) {
+    if (byId.isEmpty() || !state.hasLease()) {
+      for (Node node : state.lastKnown().nodes()) {
         byId.putIfAbsent(node.id(), node.busAddress());
       }
-      byId.remove(id);
+      byId.remove(state.id);
     }
     List<String> others = List.copyOf(byId.values());
     return others.isEmpty() ? null : others.get(random.nextInt(others.size()));
@@ -65,7 +56,7 @@ record AddressBook(
 
   /** The nodes that gossip or the seeds have found. */
   Stream<MemberMetadata> nearby() {
-    return Stream.concat(gossip.others().stream(), reachedSeeds.get().stream());
+    return Stream.concat(gossip.others().stream(), seeds.reached().stream());
   }
 
   /**
@@ -74,8 +65,8 @@ record AddressBook(
    */
   void contactMissing() {
     List<Node> missing =
-        topology.get().nodes().stream()
-            .filter(node -> !node.id().equals(id) && gossip.find(node.id()) == null)
+        state.topology().nodes().stream()
+            .filter(node -> !node.id().equals(state.id) && gossip.find(node.id()) == null)
             .toList();
     if (!missing.isEmpty()) {
       Node node = missing.get(random.nextInt(missing.size()));

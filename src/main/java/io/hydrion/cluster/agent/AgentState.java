@@ -4,7 +4,9 @@ import static io.hydrion.config.Directives.CLUSTER_NAME;
 import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
 
 import io.hydrion.cluster.bus.ClusterBus;
+import io.hydrion.cluster.bus.SerialExecutor;
 import io.hydrion.cluster.controller.Lease;
+import io.hydrion.cluster.gossip.ClusterIds;
 import io.hydrion.cluster.gossip.Membership;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.config.Settings;
@@ -18,20 +20,23 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The topology, lease and life-cycle phase that the parts of a {@link ClusterAgent} share. Any
- * thread may read them. The topology and the phase change under this object's monitor.
+ * The topology, lease, life-cycle phase and services that the parts of a {@link ClusterAgent}
+ * share. Any thread may read them. The topology and the phase change under this object's monitor.
  */
 final class AgentState {
   private static final int LEASE_MILLIS_MIN = 500;
   private static final int LEASE_MILLIS_MAX = 600_000;
 
-  private final String id;
-  private final Settings settings;
-  private final Clock clock;
-  private final ClusterBus bus;
-  private final Membership membership;
-  private final VersionGuard versions;
-  private final TopologyFile topologyFile;
+  final String id;
+  final Settings settings;
+  final Clock clock;
+  final ClusterBus bus;
+  final Membership membership;
+  final VersionGuard versions;
+  final TopologyFile topologyFile;
+
+  /** The cluster agent's single decision-making thread. Its tasks must not block. */
+  final SerialExecutor loop = new SerialExecutor("hydrion-cluster");
 
   private final Lease lease = new Lease(() -> TimeUnit.MILLISECONDS.toNanos(leaseMillis()));
   private final TopologyFeed feed = new TopologyFeed(this::topology);
@@ -58,6 +63,17 @@ final class AgentState {
 
   Topology topology() {
     return topology;
+  }
+
+  /** The newest topology of this cluster or of one that it has replaced, also after a restart. */
+  Topology lastKnown() {
+    return topologyOf(topologyFile.newest());
+  }
+
+  Topology topologyOf(TopologyFile.Known known) {
+    return ClusterIds.areRelated(known.cluster(), membership.cluster())
+        ? known.topology()
+        : Topology.EMPTY;
   }
 
   TopologyFeed feed() {

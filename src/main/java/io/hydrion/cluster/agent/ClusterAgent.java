@@ -19,7 +19,6 @@ import io.hydrion.cluster.gossip.ClusterMerger;
 import io.hydrion.cluster.gossip.ClusterMerger.Home;
 import io.hydrion.cluster.gossip.Discovery;
 import io.hydrion.cluster.gossip.Gossip;
-import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
 import io.hydrion.cluster.gossip.Membership;
 import io.hydrion.cluster.gossip.NodeIdentity;
 import io.hydrion.cluster.gossip.Seeds;
@@ -42,15 +41,11 @@ import io.hydrion.util.text.Printable;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.Collection;
-import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
-import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
@@ -158,26 +153,23 @@ public final class ClusterAgent implements AutoCloseable {
 
   private final LeaderContact contact;
   private final AddressBook addresses;
-  private final Meetings meetings;
+  final Meetings meetings;
 
-  /** The cluster agent's single decision-making thread. Its tasks must not block. */
-  private final SerialExecutor loop = new SerialExecutor("hydrion-cluster");
-
+  private final SerialExecutor loop;
   private final Membership membership;
-  private final Heartbeats heartbeats;
+  final Heartbeats heartbeats;
   private final Voters voting;
   private final Proposals proposals;
   private final Discovery discovery;
   private final ClusterMerger merger;
-  private final TopologyFile topologyFile;
-  private final QuorumRecovery recovery;
-  private final LocalNode local;
-  private final AgentState state;
+  final QuorumRecovery recovery;
+  final LocalNode local;
+  final AgentState state;
   private final Leadership leadership;
-  private final MembershipChanges changes;
-  private final HeartbeatSender sender;
+  final MembershipChanges changes;
+  final HeartbeatSender sender;
   private final StallGuard stalls;
-  private final SharedStateSync sharedState;
+  final SharedStateSync sharedState;
 
   /** When gossip last announced this node's metadata. Confined to the agent's thread. */
   private long announcedNanos;
@@ -214,7 +206,7 @@ public final class ClusterAgent implements AutoCloseable {
     NodeIdentity identity = NodeIdentity.loadOrCreate(disk, directory, random);
     String id = identity.id();
     membership = new Membership(identity, settings, disk, directory);
-    topologyFile = new TopologyFile(disk, directory, info.clusterName());
+    TopologyFile topologyFile = new TopologyFile(disk, directory, info.clusterName());
     versions.check(topologyFile.newest().topology());
     if (identity.cluster() != null) {
       topologyFile.requireSameMode(id, info);
@@ -222,11 +214,12 @@ public final class ClusterAgent implements AutoCloseable {
     bus = new ClusterBus(id, authenticator, tls, clock);
     bus.setVersions(info.versions());
     state = new AgentState(id, settings, clock, bus, membership, versions, topologyFile);
+    loop = state.loop;
     bus.setMembers(state::hasMemberAt);
     boolean isOpen = false;
     try {
       bus.listen(settings.get(BIND), port);
-      local = new LocalNode(settings, bus, membership, progress, identity, info);
+      local = new LocalNode(state, progress, identity, info);
       if (topologyFile.isRenamed()) {
         LOG.warn(
             "This directory is from a cluster with another cluster-name. The node forgets the saved"
@@ -247,9 +240,10 @@ public final class ClusterAgent implements AutoCloseable {
       }
     }
     contact = new LeaderContact(clock);
-    addresses =
-        new AddressBook(
-            id, gossip, membership, random, state::topology, this::lastKnown, this::reachedSeeds);
+    seeds =
+        new Seeds(
+            bus, gossip, settings, membership, random, loop, local::metadata, state::lastKnown);
+    addresses = new AddressBook(state, gossip, random, seeds);
     voting =
         new Voters(
             id,
@@ -264,22 +258,8 @@ public final class ClusterAgent implements AutoCloseable {
             state::accept);
     recovery =
         new QuorumRecovery(
-            id,
-            bus,
-            loop,
-            membership,
-            voting,
-            topologyFile,
-            clock,
-            random,
-            state::leaseMillis,
-            progress,
-            addresses::nearby,
-            this::followSuccessor);
-    seeds =
-        new Seeds(
-            bus, gossip, settings, membership, random, loop, local::metadata, recovery::lastKnown);
-    leadership = new Leadership(id, state, voting, recovery, seeds, this::rules, clock, loop, file);
+            state, voting, random, progress, addresses::nearby, this::followSuccessor);
+    leadership = new Leadership(state, voting, recovery, seeds, this::rules, file);
     heartbeats =
         new Heartbeats(
             id,
@@ -290,35 +270,14 @@ public final class ClusterAgent implements AutoCloseable {
             leadership::clearedLeader,
             state::topology,
             addresses::address,
-            () -> addresses.anyAddress(state.hasLease()));
-    proposals =
-        new Proposals(
-            bus,
-            clock,
-            loop,
-            leadership::clearedLeader,
-            heartbeats::leaderAddress,
-            membership::cluster,
-            state::accept);
+            addresses::anyAddress);
+    proposals = new Proposals(heartbeats, clock, state::accept);
     changes =
-        new MembershipChanges(
-            local, state, membership, voting, leadership, heartbeats, proposals, random, loop);
+        new MembershipChanges(local, state, voting, leadership, heartbeats, proposals, random);
     sender =
-        new HeartbeatSender(
-            local,
-            state,
-            membership,
-            changes,
-            heartbeats,
-            contact,
-            recovery,
-            versions,
-            voting,
-            watchdog,
-            clock);
-    stalls = new StallGuard(state, watchdog, leadership, clock);
-    sharedState =
-        new SharedStateSync(id, bus, membership, state, topologyFile, addresses, this::learn);
+        new HeartbeatSender(local, state, changes, heartbeats, contact, recovery, voting, watchdog);
+    stalls = new StallGuard(state, watchdog, leadership);
+    sharedState = new SharedStateSync(state, addresses, this::learn);
     bus.serve(
         Kind.HELLO,
         question -> CompletableFuture.completedFuture(ClusterJson.write(local.metadata())));
@@ -341,10 +300,9 @@ public final class ClusterAgent implements AutoCloseable {
     announcedNanos = clock.nanos();
     discovery =
         new Discovery(
-            id, file, membership, bus, gossip, seeds, loop, changes::joinFirst, changes::found);
+            file, membership, bus, gossip, seeds, loop, changes::joinFirst, changes::found);
     merger =
         new ClusterMerger(
-            id,
             bus,
             gossip,
             membership,
@@ -362,28 +320,15 @@ public final class ClusterAgent implements AutoCloseable {
                 recovery.onMove();
               }
             });
-    meetings =
-        new Meetings(bus, gossip, membership, merger, loop, local::metadata, state::topology);
+    meetings = new Meetings(state, local, gossip, merger);
     bus.serve(Kind.MEET, question -> loop.call(() -> meetings.answer(question)));
     bus.serve(Kind.RECOVER, recovery::answer);
     watch = Thread.startVirtualThread(seeds::watch);
     loop.execute(this::tick);
   }
 
-  private Topology lastKnown() {
-    return recovery.lastKnown();
-  }
-
-  private Collection<MemberMetadata> reachedSeeds() {
-    return seeds.reached();
-  }
-
   private void followSuccessor(String successor, Topology known) {
     changes.followSuccessor(successor, known);
-  }
-
-  SharedStateSync sharedState() {
-    return sharedState;
   }
 
   /** Asks other nodes for the users and settings that this node may have missed. Blocks briefly. */
@@ -391,13 +336,9 @@ public final class ClusterAgent implements AutoCloseable {
     sharedState.fetch(() -> membership.usesSeeds() ? Seeds.busAddresses(settings) : Set.of());
   }
 
-  Meetings meetings() {
-    return meetings;
-  }
-
   /** The id of this node: 40 hexadecimal digits. */
   String id() {
-    return local.id();
+    return state.id;
   }
 
   /**
@@ -406,7 +347,7 @@ public final class ClusterAgent implements AutoCloseable {
    */
   void awaitOwnCluster() {
     if (local.isNew() && !membership.usesSeeds()) {
-      propose(new TopologyChange.Join(local.id(), local.info()))
+      propose(new TopologyChange.Join(state.id, local.info()))
           .completeOnTimeout(state.topology(), FOUNDING_MILLIS, TimeUnit.MILLISECONDS)
           .join();
     }
@@ -429,7 +370,7 @@ public final class ClusterAgent implements AutoCloseable {
   }
 
   private ClusterMerger.Stage stage() {
-    Topology known = recovery.lastKnown();
+    Topology known = state.lastKnown();
     if (!known.slots().isEmpty()) {
       return ClusterMerger.Stage.HAS_SLOTS;
     }
@@ -448,24 +389,8 @@ public final class ClusterAgent implements AutoCloseable {
     return state.topology();
   }
 
-  void onChange(Consumer<Topology> listener) {
-    state.feed().add(listener);
-  }
-
   boolean hasLease() {
     return state.hasLease();
-  }
-
-  boolean mayLackSlotsForItsData() {
-    return local.mayLackSlotsForItsData();
-  }
-
-  boolean isStarting() {
-    return state.phase() == AgentPhase.STARTING;
-  }
-
-  boolean awaitsRedundancy() {
-    return !sender.hasBeenRedundant();
   }
 
   boolean isInGracePeriod() {
@@ -501,24 +426,20 @@ public final class ClusterAgent implements AutoCloseable {
         : bus.ask(address, kind, question, timeoutMillis);
   }
 
-  long offset(String node) {
-    return heartbeats.offset(node);
-  }
-
   ClusterHealth health() {
     boolean isFresh = contact.silentMillis() < state.leaseMillis();
     String refusal = versions.refusal() == null ? bus.refusal() : versions.refusal();
     ClusterHealth known =
         isFresh ? contact.health().limitedBy(state.topology()) : ClusterHealth.NO_LEADER;
     String problem = seeds.problem();
-    if (problem != null && recovery.lastKnown().slots().isEmpty()) {
+    if (problem != null && state.lastKnown().slots().isEmpty()) {
       known = isFresh ? known.with(problem) : ClusterHealth.withoutLeader(problem);
     }
     String obstacle = discovery.problem();
     if (membership.cluster() == null && obstacle != null) {
       known = ClusterHealth.withoutLeader(obstacle);
     }
-    if (state.topology().left().contains(local.id()) && !membership.isJoining()) {
+    if (state.topology().left().contains(state.id) && !membership.isJoining()) {
       known = isFresh ? known.with(LEFT) : ClusterHealth.withoutLeader(LEFT);
     } else if (membership.isDetached()
         && state.topology().nodes().size() <= 1
@@ -531,11 +452,7 @@ public final class ClusterAgent implements AutoCloseable {
 
   /** Explains why this node has no lease, as a clause to embed in a message. */
   String leaseProblem() {
-    return stalls.isStalled() ? "it is stalled" : contact.leaseProblem(local.id(), lastKnown());
-  }
-
-  List<MetadataQuorum.Link> links() {
-    return bus.links();
+    return stalls.isStalled() ? "it is stalled" : contact.leaseProblem(state.id, state.lastKnown());
   }
 
   // ---- the periodic tick
@@ -559,7 +476,7 @@ public final class ClusterAgent implements AutoCloseable {
         }
       } else {
         boolean isStranded =
-            recovery.isLeaderless() && (local.isNew() || lastKnown().slots().isEmpty());
+            recovery.isLeaderless() && (local.isNew() || state.lastKnown().slots().isEmpty());
         merger.compare(own, voting.voter() != null, isStranded);
         leadership.update();
         sender.send(now);
@@ -622,7 +539,7 @@ public final class ClusterAgent implements AutoCloseable {
   // ---- proposals
 
   CompletableFuture<Topology> propose(TopologyChange change) {
-    if (change instanceof TopologyChange.Join join && join.id().equals(local.id())) {
+    if (change instanceof TopologyChange.Join join && join.id().equals(state.id)) {
       local.setInfo(join.info());
       CompletableFuture<Topology> result = new CompletableFuture<>();
       loop.execute(() -> awaitSelf(result));
@@ -636,9 +553,9 @@ public final class ClusterAgent implements AutoCloseable {
    * timeout.
    */
   private void awaitSelf(CompletableFuture<Topology> result) {
-    Node self = state.topology().node(local.id());
+    Node self = state.topology().node(state.id);
     if (self == null
-        ? state.topology().left().contains(local.id())
+        ? state.topology().left().contains(state.id)
         : self.info().equals(local.info())) {
       result.complete(state.topology());
     } else if (state.phase() != AgentPhase.CLOSED) {
@@ -646,24 +563,7 @@ public final class ClusterAgent implements AutoCloseable {
     }
   }
 
-  // ---- recovery, removal and shutdown
-
-  Map<String, Long> recover() throws IOException {
-    return recovery.recover();
-  }
-
-  void planReturn(boolean returns) throws IOException {
-    membership.planReturn(returns);
-  }
-
-  CompletableFuture<Void> released() {
-    return state.released();
-  }
-
-  /** Completes when this node finds that it was removed while it was not running. */
-  CompletableFuture<Void> rejected() {
-    return changes.rejected();
-  }
+  // ---- reset and shutdown
 
   /** Closes the agent and resets its directory to that of a node that belongs to no cluster. */
   void reset(String nextId) throws IOException {
@@ -682,8 +582,8 @@ public final class ClusterAgent implements AutoCloseable {
 
   /** Whether a replica can take over this node's slots. */
   private boolean hasSuccessor() {
-    return state.topology().servesKeys(local.id())
-        && state.topology().replicas(local.id()).stream()
+    return state.topology().servesKeys(state.id)
+        && state.topology().replicas(state.id).stream()
             .anyMatch(node -> node.isFailoverCandidate() && !node.hasFailed());
   }
 
@@ -711,7 +611,7 @@ public final class ClusterAgent implements AutoCloseable {
     state.feed().close();
     gossip.close();
     voting.close();
-    topologyFile.close();
+    state.topologyFile.close();
     bus.close();
   }
 }

@@ -2,13 +2,11 @@ package io.hydrion.cluster.agent;
 
 import io.hydrion.cluster.agent.ClusterAgent.Progress;
 import io.hydrion.cluster.controller.Heartbeat;
-import io.hydrion.cluster.gossip.Membership;
 import io.hydrion.cluster.raft.Heartbeats;
 import io.hydrion.cluster.raft.Voters;
 import io.hydrion.cluster.topology.ClusterHealth;
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.Node;
-import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.List;
@@ -27,15 +25,12 @@ final class HeartbeatSender {
 
   private final LocalNode local;
   private final AgentState state;
-  private final Membership membership;
   private final MembershipChanges changes;
   private final Heartbeats heartbeats;
   private final LeaderContact contact;
   private final QuorumRecovery recovery;
-  private final VersionGuard versions;
   private final Voters voting;
   private final Watchdog watchdog;
-  private final Clock clock;
 
   private volatile MetadataQuorum.@Nullable Service server;
 
@@ -54,26 +49,20 @@ final class HeartbeatSender {
   HeartbeatSender(
       LocalNode local,
       AgentState state,
-      Membership membership,
       MembershipChanges changes,
       Heartbeats heartbeats,
       LeaderContact contact,
       QuorumRecovery recovery,
-      VersionGuard versions,
       Voters voting,
-      Watchdog watchdog,
-      Clock clock) {
+      Watchdog watchdog) {
     this.local = local;
     this.state = state;
-    this.membership = membership;
     this.changes = changes;
     this.heartbeats = heartbeats;
     this.contact = contact;
     this.recovery = recovery;
-    this.versions = versions;
     this.voting = voting;
     this.watchdog = watchdog;
-    this.clock = clock;
   }
 
   void setServer(MetadataQuorum.Service service) {
@@ -101,7 +90,7 @@ final class HeartbeatSender {
         now,
         state.leaseMillis() / 3,
         verdict -> {
-          if (verdict.topology() == null || versions.admits(verdict.topology().version())) {
+          if (verdict.topology() == null || state.versions.admits(verdict.topology().version())) {
             applyVerdict(now, verdict);
           }
         });
@@ -110,7 +99,7 @@ final class HeartbeatSender {
   private Heartbeat heartbeat() {
     Progress current = local.progress();
     Set<String> inSync = new HashSet<>();
-    for (Node replica : state.topology().replicas(local.id())) {
+    for (Node replica : state.topology().replicas(state.id)) {
       // A stalled primary receives no acknowledgements, and must not report its replicas as out of
       // sync for that reason.
       boolean isExcused = watchdog.isDelayed() && replica.isInSync() && !replica.hasFailed();
@@ -119,10 +108,10 @@ final class HeartbeatSender {
       }
     }
     return new Heartbeat(
-        local.id(),
+        state.id,
         local.info(),
         state.topology().epoch(),
-        state.lease().isHeld(clock.nanos()),
+        state.lease().isHeld(state.clock.nanos()),
         current.offset(),
         inSync,
         current.unawaited(),
@@ -140,10 +129,10 @@ final class HeartbeatSender {
     recovery.onVerdict(askedNanos);
     if (verdict.topology() != null) {
       // Apply the topology before the lease that depends on it.
-      state.accept(membership.cluster(), verdict.topology());
+      state.accept(state.membership.cluster(), verdict.topology());
     }
     renew(askedNanos, verdict.leaseNanos());
-    Node self = state.topology().node(local.id());
+    Node self = state.topology().node(state.id);
     // A granted lease implies that our topology is current.
     if (verdict.leaseNanos() > 0 && self != null) {
       isSuspect &= self.isInSync();

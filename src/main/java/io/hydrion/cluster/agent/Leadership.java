@@ -1,6 +1,5 @@
 package io.hydrion.cluster.agent;
 
-import io.hydrion.cluster.bus.SerialExecutor;
 import io.hydrion.cluster.controller.Controller;
 import io.hydrion.cluster.gossip.Seeds;
 import io.hydrion.cluster.raft.Leader;
@@ -8,7 +7,6 @@ import io.hydrion.cluster.raft.Voter;
 import io.hydrion.cluster.raft.Voters;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.ClusterFile;
-import io.hydrion.util.time.Clock;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -19,14 +17,11 @@ import org.jspecify.annotations.Nullable;
  */
 final class Leadership {
 
-  private final String id;
   private final AgentState state;
   private final Voters voting;
   private final QuorumRecovery recovery;
   private final Seeds seeds;
   private final Supplier<Controller.Rules> rules;
-  private final Clock clock;
-  private final SerialExecutor loop;
 
   /** The content of this node's cluster configuration file at startup; null if it has none. */
   private final @Nullable ClusterFile file;
@@ -37,23 +32,17 @@ final class Leadership {
   private CompletableFuture<?> sharing = CompletableFuture.completedFuture(null);
 
   Leadership(
-      String id,
       AgentState state,
       Voters voting,
       QuorumRecovery recovery,
       Seeds seeds,
       Supplier<Controller.Rules> rules,
-      Clock clock,
-      SerialExecutor loop,
       @Nullable ClusterFile file) {
-    this.id = id;
     this.state = state;
     this.voting = voting;
     this.recovery = recovery;
     this.seeds = seeds;
     this.rules = rules;
-    this.clock = clock;
-    this.loop = loop;
     this.file = file;
   }
 
@@ -75,14 +64,14 @@ final class Leadership {
       if (recovery.mayLead()) {
         leading =
             new Leader(
-                id,
+                state.id,
                 current,
                 state::topology,
                 rules,
                 state::timeoutMillis,
-                voting.remoteVoters(current),
-                clock,
-                loop);
+                voting,
+                state.clock,
+                state.loop);
       } else {
         recovery.seekClearance(seeds.addresses());
       }
@@ -102,12 +91,12 @@ final class Leadership {
     ClusterFile own = file;
     if (own != null
         && state.topology().file() == null
-        && state.topology().node(id) != null
+        && state.topology().node(state.id) != null
         && sharing.isDone()) {
       sharing =
           leading
               .propose(new TopologyChange.Configure(own.toJson()))
-              .whenCompleteAsync((done, failure) -> {}, loop::execute);
+              .whenCompleteAsync((done, failure) -> {}, state.loop::execute);
     }
   }
 

@@ -4,15 +4,12 @@ import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_BUS_PORT;
 import static io.hydrion.config.Directives.CLUSTER_WEIGHT;
 
 import io.hydrion.cluster.agent.ClusterAgent.Progress;
-import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
 import io.hydrion.cluster.bus.ClusterJson;
 import io.hydrion.cluster.controller.Heartbeat;
 import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
-import io.hydrion.cluster.gossip.Membership;
 import io.hydrion.cluster.gossip.NodeIdentity;
 import io.hydrion.cluster.topology.NodeInfo;
-import io.hydrion.config.Settings;
 import java.io.IOException;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -24,12 +21,9 @@ import org.jspecify.annotations.Nullable;
 final class LocalNode {
   private static final long PROBE_MILLIS = 2000;
 
-  private final Settings settings;
-  private final ClusterBus bus;
-  private final Membership membership;
+  private final AgentState state;
   private final Supplier<Progress> progress;
 
-  private final String id;
   private final boolean isNew;
   private final boolean hasAnyPort;
   private volatile NodeInfo info;
@@ -38,25 +32,13 @@ final class LocalNode {
    * Creates this node's description. The cluster bus must already be listening, so that its port is
    * known.
    */
-  LocalNode(
-      Settings settings,
-      ClusterBus bus,
-      Membership membership,
-      Supplier<Progress> progress,
-      NodeIdentity identity,
-      NodeInfo info) {
-    this.settings = settings;
-    this.bus = bus;
-    this.membership = membership;
+  LocalNode(AgentState state, Supplier<Progress> progress, NodeIdentity identity, NodeInfo info) {
+    this.state = state;
     this.progress = progress;
-    id = identity.id();
+
     isNew = identity.cluster() == null;
     hasAnyPort = info.busPort() == 0;
     this.info = withPort(info);
-  }
-
-  String id() {
-    return id;
   }
 
   /** Whether this node belonged to no cluster when the agent started. */
@@ -79,7 +61,7 @@ final class LocalNode {
 
   /** Restores the configured weight, which was set to 0 when this node left its cluster. */
   void restoreWeight() {
-    info = info.withWeight(settings.get(CLUSTER_WEIGHT));
+    info = info.withWeight(state.settings.get(CLUSTER_WEIGHT));
   }
 
   /**
@@ -87,8 +69,8 @@ final class LocalNode {
    * CONFIG SET changes the client port from which it was derived.
    */
   private NodeInfo withPort(NodeInfo of) {
-    return hasAnyPort || settings.get(CLUSTER_ANNOUNCE_BUS_PORT) == 0
-        ? of.withBusPort(bus.port())
+    return hasAnyPort || state.settings.get(CLUSTER_ANNOUNCE_BUS_PORT) == 0
+        ? of.withBusPort(state.bus.port())
         : of;
   }
 
@@ -101,26 +83,28 @@ final class LocalNode {
       return;
     }
     boolean isRunning =
-        bus.ask(address, Kind.HELLO, new byte[0], PROBE_MILLIS)
+        state
+            .bus
+            .ask(address, Kind.HELLO, new byte[0], PROBE_MILLIS)
             .thenApply(
-                json -> ClusterJson.readUnchecked(json, MemberMetadata.class).id().equals(id))
+                json -> ClusterJson.readUnchecked(json, MemberMetadata.class).id().equals(state.id))
             .exceptionally(failure -> false)
             .join();
     if (isRunning) {
       throw new IOException(
           "Node %s is already running at %s, and this directory is a copy of its own. To start a new node, use an empty directory."
-              .formatted(id, address));
+              .formatted(state.id, address));
     }
   }
 
   MemberMetadata metadata() {
-    String own = membership.cluster();
+    String own = state.membership.cluster();
     return new MemberMetadata(
-        id,
+        state.id,
         info,
         own,
-        own == null && membership.usesSeeds(),
-        membership.isDetached(),
+        own == null && state.membership.usesSeeds(),
+        state.membership.isDetached(),
         own == null && info.group() != null && mayHaveData());
   }
 
@@ -134,7 +118,7 @@ final class LocalNode {
    * would be assigned unrelated slots, and most of them would become invisible to clients.
    */
   boolean mayLackSlotsForItsData() {
-    if (membership.cluster() != null || !membership.usesSeeds()) {
+    if (state.membership.cluster() != null || !state.membership.usesSeeds()) {
       return false;
     }
     Progress current = progress.get();

@@ -1,42 +1,30 @@
 package io.hydrion.cluster.agent;
 
-import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
 import io.hydrion.cluster.bus.ClusterJson;
-import io.hydrion.cluster.bus.SerialExecutor;
 import io.hydrion.cluster.gossip.ClusterMerger;
 import io.hydrion.cluster.gossip.Gossip;
 import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
-import io.hydrion.cluster.gossip.Membership;
-import io.hydrion.cluster.gossip.Seeds;
-import io.hydrion.cluster.topology.Topology;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Supplier;
 
 /**
  * Implements both sides of CLUSTER MEET. Thread-safe; decisions run on the cluster agent's thread.
  */
-record Meetings(
-    ClusterBus bus,
-    Gossip gossip,
-    Membership membership,
-    ClusterMerger merger,
-    SerialExecutor loop,
-    Supplier<MemberMetadata> self,
-    Supplier<Topology> topology) {
+record Meetings(AgentState state, LocalNode local, Gossip gossip, ClusterMerger merger) {
   private static final long TIMEOUT_MILLIS = 5000;
 
-  CompletableFuture<Void> meet(String host, int port, int busPort) {
-    String address = host + ':' + (busPort == 0 ? port + Seeds.BUS_PORT_DISTANCE : busPort);
-    return bus.ask(address, Kind.MEET, ClusterJson.write(self.get()), TIMEOUT_MILLIS)
-        .thenCompose(json -> loop.call(() -> acceptMeeting(json)))
+  CompletableFuture<Void> meet(String address) {
+    return state
+        .bus
+        .ask(address, Kind.MEET, ClusterJson.write(local.metadata()), TIMEOUT_MILLIS)
+        .thenCompose(json -> state.loop.call(() -> acceptMeeting(json)))
         .thenCompose(other -> merger.merge(other, address));
   }
 
   byte[] answer(byte[] question) throws IOException {
     acceptMeeting(question);
-    return ClusterJson.write(self.get());
+    return ClusterJson.write(local.metadata());
   }
 
   /**
@@ -46,12 +34,12 @@ record Meetings(
   private MemberMetadata acceptMeeting(byte[] json) throws IOException {
     MemberMetadata other = ClusterJson.read(json, MemberMetadata.class);
     String theirs = other.cluster();
-    if (theirs != null && membership.invite(theirs)) {
+    if (theirs != null && state.membership.invite(theirs)) {
       gossip.greet(other.id(), other.address());
     } else if (theirs != null
-        && theirs.equals(membership.cluster())
-        && topology.get().node(self.get().id()) == null) {
-      membership.join(theirs);
+        && theirs.equals(state.membership.cluster())
+        && state.topology().node(state.id) == null) {
+      state.membership.join(theirs);
     }
     return other;
   }

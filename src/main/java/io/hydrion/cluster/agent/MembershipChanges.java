@@ -1,11 +1,9 @@
 package io.hydrion.cluster.agent;
 
 import io.hydrion.cluster.agent.ClusterAgent.Progress;
-import io.hydrion.cluster.bus.SerialExecutor;
 import io.hydrion.cluster.controller.Heartbeat;
 import io.hydrion.cluster.gossip.ClusterIds;
 import io.hydrion.cluster.gossip.ClusterMerger.Home;
-import io.hydrion.cluster.gossip.Membership;
 import io.hydrion.cluster.raft.Heartbeats;
 import io.hydrion.cluster.raft.Proposals;
 import io.hydrion.cluster.raft.Voter;
@@ -32,13 +30,11 @@ final class MembershipChanges {
 
   private final LocalNode local;
   private final AgentState state;
-  private final Membership membership;
   private final Voters voting;
   private final Leadership leadership;
   private final Heartbeats heartbeats;
   private final Proposals proposals;
   private final RandomGenerator random;
-  private final SerialExecutor loop;
 
   private final CompletableFuture<Void> rejected = new CompletableFuture<>();
 
@@ -62,22 +58,18 @@ final class MembershipChanges {
   MembershipChanges(
       LocalNode local,
       AgentState state,
-      Membership membership,
       Voters voting,
       Leadership leadership,
       Heartbeats heartbeats,
       Proposals proposals,
-      RandomGenerator random,
-      SerialExecutor loop) {
+      RandomGenerator random) {
     this.local = local;
     this.state = state;
-    this.membership = membership;
     this.voting = voting;
     this.leadership = leadership;
     this.heartbeats = heartbeats;
     this.proposals = proposals;
     this.random = random;
-    this.loop = loop;
   }
 
   /** Completes when this node finds that it was removed while it was not running. */
@@ -86,10 +78,10 @@ final class MembershipChanges {
   }
 
   void found() {
-    String founded = ClusterIds.create(local.id(), random);
+    String founded = ClusterIds.create(state.id, random);
     try {
       voting.start(founded, Voter.Start.FOUND);
-      membership.join(founded);
+      state.membership.join(founded);
       LOG.info("Founded cluster {}", founded);
     } catch (IOException | RuntimeException e) {
       LOG.error("Cannot found a cluster", e);
@@ -98,8 +90,8 @@ final class MembershipChanges {
   }
 
   void joinFirst(String other) throws IOException {
-    if (membership.cluster() == null) {
-      membership.join(other);
+    if (state.membership.cluster() == null) {
+      state.membership.join(other);
     }
   }
 
@@ -109,11 +101,11 @@ final class MembershipChanges {
    * @return whether the node has moved
    */
   boolean move(Home home) {
-    String own = Objects.requireNonNull(membership.cluster());
+    String own = Objects.requireNonNull(state.membership.cluster());
     String to = Objects.requireNonNull(home.cluster());
     Topology theirs = home.topology();
     try {
-      BitSet slots = broughtSlots != null ? broughtSlots : state.topology().slots(local.id());
+      BitSet slots = broughtSlots != null ? broughtSlots : state.topology().slots(state.id);
       Progress data = local.progress();
       if (data.offset() == Heartbeat.LOADING) {
         return false; // whether it has data is not known yet
@@ -130,7 +122,7 @@ final class MembershipChanges {
         refusedCluster = to;
         return false;
       }
-      membership.join(to);
+      state.membership.join(to);
       Thread.startVirtualThread(() -> voting.end(own));
       leadership.update(); // steps down as leader of the old cluster
       heartbeats.forgetLeader();
@@ -150,12 +142,12 @@ final class MembershipChanges {
    * recovery.
    */
   void followSuccessor(String successor, Topology known) {
-    String own = Objects.requireNonNull(membership.cluster());
+    String own = Objects.requireNonNull(state.membership.cluster());
     LOG.warn("A recovery has replaced cluster {} by {}. This node follows it.", own, successor);
     state.lease().end();
     synchronized (state) {
       try {
-        membership.follow(successor);
+        state.membership.follow(successor);
         Thread.startVirtualThread(() -> voting.end(own));
       } catch (IOException e) {
         LOG.error("Cannot save which cluster this node belongs to: {}", e.toString());
@@ -174,7 +166,7 @@ final class MembershipChanges {
   void claimBroughtSlots() {
     BitSet slots = broughtSlots;
     Topology current = state.topology();
-    if (slots == null || isClaiming || current.node(local.id()) == null) {
+    if (slots == null || isClaiming || current.node(state.id) == null) {
       return;
     }
     BitSet free = (BitSet) slots.clone();
@@ -183,16 +175,16 @@ final class MembershipChanges {
       finishMove();
       return;
     }
-    String asked = membership.cluster();
+    String asked = state.membership.cluster();
     isClaiming = true;
     proposals
-        .submit(new TopologyChange.Assign(free, local.id(), true))
-        .whenCompleteAsync((done, failure) -> onClaimed(asked, failure), loop::execute);
+        .submit(new TopologyChange.Assign(free, state.id, true))
+        .whenCompleteAsync((done, failure) -> onClaimed(asked, failure), state.loop::execute);
   }
 
   private void onClaimed(@Nullable String cluster, @Nullable Throwable failure) {
     isClaiming = false;
-    if (!Objects.equals(cluster, membership.cluster())) {
+    if (!Objects.equals(cluster, state.membership.cluster())) {
       return; // this node has moved on, and claims the slots again
     }
     Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
@@ -215,22 +207,22 @@ final class MembershipChanges {
    */
   void updateMembership(boolean isReleased) throws IOException {
     Topology current = state.topology();
-    if (current.node(local.id()) != null) {
+    if (current.node(state.id) != null) {
       wasListed = true;
-      membership.confirm();
-    } else if (membership.isJoining()) {
-      if (current.left().contains(local.id()) && rejoining.isDone()) {
+      state.membership.confirm();
+    } else if (state.membership.isJoining()) {
+      if (current.left().contains(state.id) && rejoining.isDone()) {
         local.restoreWeight();
         rejoining =
             proposals
                 .submit(
-                    membership.returns()
-                        ? new TopologyChange.Rejoin(local.id(), local.info())
-                        : new TopologyChange.Join(local.id(), local.info()))
-                .whenCompleteAsync((done, failure) -> {}, loop::execute);
+                    state.membership.returns()
+                        ? new TopologyChange.Rejoin(state.id, local.info())
+                        : new TopologyChange.Join(state.id, local.info()))
+                .whenCompleteAsync((done, failure) -> {}, state.loop::execute);
       }
     } else if (isReleased && !state.released().isDone()) {
-      membership.release(current.nodes().isEmpty());
+      state.membership.release(current.nodes().isEmpty());
       LOG.info("This node has been removed from its cluster");
       state.released().complete(null);
       if (!wasListed && !local.isNew()) {

@@ -2,17 +2,14 @@ package io.hydrion.cluster.agent;
 
 import io.hydrion.cluster.agent.ClusterAgent.Progress;
 import io.hydrion.cluster.agent.TopologyFile.Known;
-import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
 import io.hydrion.cluster.bus.ClusterJson;
-import io.hydrion.cluster.bus.SerialExecutor;
 import io.hydrion.cluster.gossip.ClusterIds;
 import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
-import io.hydrion.cluster.gossip.Membership;
 import io.hydrion.cluster.raft.Voter;
 import io.hydrion.cluster.raft.Voters;
+import io.hydrion.cluster.topology.Futures;
 import io.hydrion.cluster.topology.Topology;
-import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.Collection;
@@ -28,7 +25,6 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
-import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
@@ -85,15 +81,9 @@ final class QuorumRecovery {
    */
   private record Request(NodeStatus from, @Nullable Topology base) {}
 
-  private final String id;
-  private final ClusterBus bus;
-  private final SerialExecutor loop;
-  private final Membership membership;
+  private final AgentState state;
   private final Voters voting;
-  private final TopologyFile file;
-  private final Clock clock;
   private final RandomGenerator random;
-  private final LongSupplier leaseMillis;
   private final Supplier<Progress> progress;
   private final Supplier<Stream<MemberMetadata>> nearby;
   private final BiConsumer<String, Topology> mover;
@@ -119,42 +109,30 @@ final class QuorumRecovery {
    * @param mover moves this node into a cluster that replaces its own; called on the agent's thread
    */
   QuorumRecovery(
-      String id,
-      ClusterBus bus,
-      SerialExecutor loop,
-      Membership membership,
+      AgentState state,
       Voters voting,
-      TopologyFile file,
-      Clock clock,
       RandomGenerator random,
-      LongSupplier leaseMillis,
       Supplier<Progress> progress,
       Supplier<Stream<MemberMetadata>> nearby,
       BiConsumer<String, Topology> mover) {
-    this.id = id;
-    this.bus = bus;
-    this.loop = loop;
-    this.membership = membership;
+    this.state = state;
     this.voting = voting;
-    this.file = file;
-    this.clock = clock;
     this.random = random;
-    this.leaseMillis = leaseMillis;
     this.progress = progress;
     this.nearby = nearby;
     this.mover = mover;
-    heardNanos = clock.nanos();
+    heardNanos = state.clock.nanos();
     verdictNanos = heardNanos;
     probedNanos = heardNanos;
   }
 
   private long absenceNanos() {
-    return ABSENCE_LEASES * TimeUnit.MILLISECONDS.toNanos(leaseMillis.getAsLong());
+    return ABSENCE_LEASES * TimeUnit.MILLISECONDS.toNanos(state.leaseMillis());
   }
 
   /** Whether no leader has answered for longer than an election takes. */
   boolean isLeaderless() {
-    return clock.nanos() - heardNanos > absenceNanos();
+    return state.clock.nanos() - heardNanos > absenceNanos();
   }
 
   // ---- fencing (runs on the agent's thread)
@@ -171,7 +149,7 @@ final class QuorumRecovery {
 
   /** Records that this node has entered another cluster, whose leader gets time to answer. */
   void onMove() {
-    heardNanos = clock.nanos();
+    heardNanos = state.clock.nanos();
   }
 
   /**
@@ -179,7 +157,7 @@ final class QuorumRecovery {
    * replaced the cluster since.
    */
   boolean mayLead() {
-    return clearedNanos != null && clock.nanos() - clearedNanos < absenceNanos();
+    return clearedNanos != null && state.clock.nanos() - clearedNanos < absenceNanos();
   }
 
   /**
@@ -189,8 +167,8 @@ final class QuorumRecovery {
    * @param seeds further addresses to try, in case nodes have moved; null if not resolved yet
    */
   void seekClearance(@Nullable Set<String> seeds) {
-    if (lastKnown().nodes().stream().allMatch(node -> node.id().equals(id))) {
-      clearedNanos = clock.nanos(); // no other node exists that could have run a recovery
+    if (state.lastKnown().nodes().stream().allMatch(node -> node.id().equals(state.id))) {
+      clearedNanos = state.clock.nanos(); // no other node exists that could have run a recovery
       return;
     } else if (isClearing || seeds == null) {
       return;
@@ -198,15 +176,13 @@ final class QuorumRecovery {
     isClearing = true;
     Set<String> all = addresses();
     all.addAll(seeds);
-    CompletableFuture<?>[] answers =
-        all.stream().map(this::probe).toArray(CompletableFuture<?>[]::new);
-    CompletableFuture.allOf(answers)
+    Futures.all(all.stream().map(this::probe))
         .whenCompleteAsync(
             (done, silence) -> {
               isClearing = false;
-              clearedNanos = clock.nanos();
+              clearedNanos = state.clock.nanos();
             },
-            loop);
+            state.loop);
   }
 
   /**
@@ -215,7 +191,7 @@ final class QuorumRecovery {
    */
   void watch() {
     nearby.get().forEach(this::followIfLater);
-    long now = clock.nanos();
+    long now = state.clock.nanos();
     if (now - heardNanos > PROBE_NANOS && now - probedNanos > PROBE_NANOS) {
       probedNanos = now;
       List<String> all = List.copyOf(addresses());
@@ -226,9 +202,11 @@ final class QuorumRecovery {
   }
 
   private CompletableFuture<Void> probe(String address) {
-    return bus.ask(address, Kind.HELLO, new byte[0], ANSWER_MILLIS)
+    return state
+        .bus
+        .ask(address, Kind.HELLO, new byte[0], ANSWER_MILLIS)
         .thenApply(json -> ClusterJson.readUnchecked(json, MemberMetadata.class))
-        .thenAcceptAsync(this::followIfLater, loop);
+        .thenAcceptAsync(this::followIfLater, state.loop);
   }
 
   private void followIfLater(MemberMetadata other) {
@@ -236,7 +214,7 @@ final class QuorumRecovery {
   }
 
   private boolean follow(@Nullable String cluster, Topology topology) {
-    if (cluster == null || !ClusterIds.replaces(cluster, membership.cluster())) {
+    if (cluster == null || !ClusterIds.replaces(cluster, state.membership.cluster())) {
       return false;
     }
     onMove();
@@ -249,35 +227,24 @@ final class QuorumRecovery {
     follow(other.cluster, isOwn ? other.known.topology() : Topology.EMPTY);
   }
 
-  /** The newest topology of this cluster or of one that it has replaced, also after a restart. */
-  Topology lastKnown() {
-    return topologyOf(file.newest());
-  }
-
   /**
    * Whether this node's voter has won an election with a log that lacks changes that the node has
    * seen. It must not lead, because nodes would ignore its changes, whose epochs are already used.
    */
   boolean hasLostEntries() {
     Voter voter = voting.voter();
-    Known newest = file.newest();
+    Known newest = state.topologyFile.newest();
     return voter != null
         && voter.isLeader()
-        && newest.cluster().equals(membership.cluster())
+        && newest.cluster().equals(state.membership.cluster())
         && voter.epoch() < newest.topology().epoch();
-  }
-
-  private Topology topologyOf(Known known) {
-    return ClusterIds.areRelated(known.cluster(), membership.cluster())
-        ? known.topology()
-        : Topology.EMPTY;
   }
 
   private Set<String> addresses() {
     Map<String, String> byId = new HashMap<>();
-    lastKnown().nodes().forEach(node -> byId.put(node.id(), node.busAddress()));
+    state.lastKnown().nodes().forEach(node -> byId.put(node.id(), node.busAddress()));
     nearby.get().forEach(other -> byId.put(other.id(), other.address()));
-    byId.remove(id);
+    byId.remove(state.id);
     return new HashSet<>(byId.values());
   }
 
@@ -288,9 +255,9 @@ final class QuorumRecovery {
    * node has. See {@link io.hydrion.cluster.topology.MetadataQuorum#recover}.
    */
   Map<String, Long> recover() throws IOException {
-    long began = clock.nanos();
+    long began = state.clock.nanos();
     while (true) {
-      String own = membership.cluster();
+      String own = state.membership.cluster();
       if (own == null) {
         throw new IOException("this node has not found a cluster yet");
       }
@@ -301,7 +268,7 @@ final class QuorumRecovery {
         return offsets;
       }
       String obstacle = obstacle(own, survivors.values());
-      if (clock.nanos() - began > absenceNanos() + TIMEOUT_NANOS) {
+      if (state.clock.nanos() - began > absenceNanos() + TIMEOUT_NANOS) {
         throw new IOException(Objects.requireNonNullElse(obstacle, "no leader has been found"));
       } else if (obstacle == null) {
         replace(survivors);
@@ -322,18 +289,13 @@ final class QuorumRecovery {
    */
   private Map<String, NodeStatus> survey(String own) throws IOException {
     Map<String, NodeStatus> found = new ConcurrentHashMap<>();
-    CompletableFuture<?>[] answers =
-        await(loop.call(this::addresses)).stream()
-            .map(
-                address ->
-                    ask(address)
-                        .thenAccept(answer -> found.put(address, answer))
-                        .exceptionally(silence -> null))
-            .toArray(CompletableFuture<?>[]::new);
-    await(CompletableFuture.allOf(answers));
+    Stream<CompletableFuture<Void>> answers =
+        await(state.loop.call(this::addresses)).stream()
+            .map(address -> ask(address).thenAccept(answer -> found.put(address, answer)));
+    await(Futures.all(answers).exceptionally(silence -> null));
     found
         .values()
-        .removeIf(node -> node.id.equals(id) || !ClusterIds.areRelated(own, node.cluster));
+        .removeIf(node -> node.id.equals(state.id) || !ClusterIds.areRelated(own, node.cluster));
     found.put("", nodeStatus());
     return found;
   }
@@ -380,7 +342,7 @@ final class QuorumRecovery {
   private void replace(Map<String, NodeStatus> survivors) throws IOException {
     Topology base =
         survivors.values().stream()
-            .map(node -> topologyOf(node.known))
+            .map(node -> state.topologyOf(node.known))
             .max(Comparator.comparingLong(Topology::epoch))
             .orElseThrow();
     String founder =
@@ -399,13 +361,13 @@ final class QuorumRecovery {
 
   private void found(@Nullable String old, Topology base) throws IOException {
     synchronized (foundingLock) {
-      if (old == null || !old.equals(membership.cluster())) {
+      if (old == null || !old.equals(state.membership.cluster())) {
         return; // a concurrent recovery has already replaced the cluster
       }
       String next = ClusterIds.successor(old, random);
       LOG.warn("Recovery: this node replaces the voters, from topology {}", base.epoch());
       Topology first = voting.replace(next, base);
-      if (!await(loop.call(() -> follow(next, first)))) {
+      if (!await(state.loop.call(() -> follow(next, first)))) {
         voting.end(next);
       }
     }
@@ -414,9 +376,9 @@ final class QuorumRecovery {
   private NodeStatus nodeStatus() {
     Progress current = progress.get();
     return new NodeStatus(
-        id,
-        membership.cluster(),
-        file.newest(),
+        state.id,
+        state.membership.cluster(),
+        state.topologyFile.newest(),
         isLeaderless(),
         hasLostEntries() ? new Voters.Configuration(Set.of(), -1) : voting.configuration(),
         current.offset() == 0 && current.hasKeys() ? 1 : current.offset());
@@ -431,31 +393,29 @@ final class QuorumRecovery {
    * joins the other's cluster.
    */
   private CompletableFuture<NodeStatus> send(String address, Request request, long timeoutMillis) {
-    return bus.ask(address, Kind.RECOVER, ClusterJson.write(request), timeoutMillis)
+    return state
+        .bus
+        .ask(address, Kind.RECOVER, ClusterJson.write(request), timeoutMillis)
         .thenApplyAsync(
             json -> {
               NodeStatus answer = ClusterJson.readUnchecked(json, NodeStatus.class);
               follow(answer);
               return answer;
             },
-            loop);
+            state.loop);
   }
 
   /** Handles a recovery request from another node. */
   CompletableFuture<byte[]> answer(byte[] question) {
-    return CompletableFuture.supplyAsync(
+    return Futures.call(
+        Thread::startVirtualThread,
         () -> {
-          try {
-            Request request = ClusterJson.read(question, Request.class);
-            if (request.base != null) {
-              found(request.from.cluster, request.base);
-            }
-            await(CompletableFuture.runAsync(() -> follow(request.from), loop));
-            return ClusterJson.write(nodeStatus());
-          } catch (IOException e) {
-            throw new CompletionException(e);
+          Request request = ClusterJson.read(question, Request.class);
+          if (request.base != null) {
+            found(request.from.cluster, request.base);
           }
-        },
-        Thread::startVirtualThread);
+          await(CompletableFuture.runAsync(() -> follow(request.from), state.loop));
+          return ClusterJson.write(nodeStatus());
+        });
   }
 }

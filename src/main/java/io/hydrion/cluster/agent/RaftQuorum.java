@@ -53,9 +53,9 @@ public final class RaftQuorum implements MetadataQuorum {
     ClusterAgent first = starter.start(port);
     current = first;
     this.port = first.port();
-    first.onChange(this::tell);
+    first.state.feed().add(this::tell);
     first.awaitOwnCluster();
-    first.rejected().thenRunAsync(() -> restart(first), Thread::startVirtualThread);
+    first.changes.rejected().thenRunAsync(() -> restart(first), Thread::startVirtualThread);
   }
 
   private synchronized void restart(ClusterAgent rejected) {
@@ -76,7 +76,7 @@ public final class RaftQuorum implements MetadataQuorum {
     current.reset(nextId);
     isResetting = true;
     current = starter.start(port);
-    current.onChange(this::tell);
+    current.state.feed().add(this::tell);
     if (service != null) {
       current.serve(service);
     }
@@ -99,7 +99,7 @@ public final class RaftQuorum implements MetadataQuorum {
    * through its seeds.
    */
   public boolean hasStrayData() {
-    return current.mayLackSlotsForItsData();
+    return current.local.mayLackSlotsForItsData();
   }
 
   /** The port on which the cluster bus listens. */
@@ -130,7 +130,7 @@ public final class RaftQuorum implements MetadataQuorum {
 
   @Override
   public boolean awaitsRedundancy() {
-    return current.awaitsRedundancy();
+    return !current.sender.hasBeenRedundant();
   }
 
   @Override
@@ -140,7 +140,7 @@ public final class RaftQuorum implements MetadataQuorum {
 
   @Override
   public boolean isStartingOrStopping() {
-    return isClosed || current.isStarting();
+    return isClosed || current.state.phase() == AgentPhase.STARTING;
   }
 
   @Override
@@ -150,7 +150,7 @@ public final class RaftQuorum implements MetadataQuorum {
 
   @Override
   public Topology lastKnown() {
-    return current.sharedState().lastKnown();
+    return current.sharedState.lastKnown();
   }
 
   @Override
@@ -160,7 +160,7 @@ public final class RaftQuorum implements MetadataQuorum {
 
   @Override
   public void saveEverywhere() {
-    current.sharedState().saveEverywhere();
+    current.sharedState.saveEverywhere();
   }
 
   @Override
@@ -169,8 +169,8 @@ public final class RaftQuorum implements MetadataQuorum {
   }
 
   @Override
-  public CompletableFuture<Void> meet(String host, int port, int busPort) {
-    return current.meetings().meet(host, port, busPort);
+  public CompletableFuture<Void> meet(String address) {
+    return current.meetings.meet(address);
   }
 
   @Override
@@ -185,7 +185,7 @@ public final class RaftQuorum implements MetadataQuorum {
 
   @Override
   public long offset(String node) {
-    return current.offset(node);
+    return current.heartbeats.offset(node);
   }
 
   @Override
@@ -195,22 +195,22 @@ public final class RaftQuorum implements MetadataQuorum {
 
   @Override
   public List<Link> links() {
-    return current.links();
+    return current.state.bus.links();
   }
 
   @Override
   public CompletableFuture<Void> released() {
-    return current.released();
+    return current.state.released();
   }
 
   @Override
   public Map<String, Long> recover() throws IOException {
-    return current.recover();
+    return current.recovery.recover();
   }
 
   @Override
   public void planReturn(boolean returns) throws IOException {
-    current.planReturn(returns);
+    current.state.membership.planReturn(returns);
   }
 
   @Override

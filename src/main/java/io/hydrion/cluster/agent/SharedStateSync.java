@@ -2,11 +2,10 @@ package io.hydrion.cluster.agent;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
 import io.hydrion.cluster.bus.ClusterJson;
 import io.hydrion.cluster.gossip.ClusterIds;
-import io.hydrion.cluster.gossip.Membership;
+import io.hydrion.cluster.topology.Futures;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import java.util.Collection;
@@ -37,11 +36,7 @@ final class SharedStateSync {
    */
   private record Answer(@Nullable String cluster, Topology topology, boolean hasLease) {}
 
-  private final String id;
-  private final ClusterBus bus;
-  private final Membership membership;
   private final AgentState state;
-  private final TopologyFile file;
   private final AddressBook addresses;
 
   /** The newest topology that other nodes had when this one started. Written under the monitor. */
@@ -51,55 +46,44 @@ final class SharedStateSync {
    * @param learn fetches and adopts the topology of the node with the given ID
    */
   SharedStateSync(
-      String id,
-      ClusterBus bus,
-      Membership membership,
       AgentState state,
-      TopologyFile file,
       AddressBook addresses,
       Function<String, CompletableFuture<Topology>> learn) {
-    this.id = id;
-    this.bus = bus;
-    this.membership = membership;
     this.state = state;
-    this.file = file;
     this.addresses = addresses;
-    bus.serve(
+    state.bus.serve(
         Kind.LAST_KNOWN,
         question ->
             CompletableFuture.completedFuture(
-                ClusterJson.write(new Answer(membership.cluster(), saved(), state.hasLease()))));
-    bus.serve(
+                ClusterJson.write(
+                    new Answer(state.membership.cluster(), state.lastKnown(), state.hasLease()))));
+    state.bus.serve(
         Kind.SAVE,
         sender ->
             learn
                 .apply(new String(sender, US_ASCII))
-                .thenCompose(learned -> file.flush())
+                .thenCompose(learned -> state.topologyFile.flush())
                 .thenCompose(saved -> state.feed().flush())
                 .thenApply(applied -> new byte[0]));
   }
 
-  private Topology saved() {
-    return addresses.lastKnown().get();
-  }
-
   /** The saved topology; until the first lease, the fetched one if that is newer. */
   Topology lastKnown() {
-    Topology saved = saved();
+    Topology saved = state.lastKnown();
     Topology other = fetched;
     return state.phase() == AgentPhase.STARTING && other.epoch() > saved.epoch() ? other : saved;
   }
 
   /** Waits until this node, and each other one that answers in time, has saved this topology. */
   void saveEverywhere() {
-    byte[] sender = id.getBytes(US_ASCII);
+    byte[] sender = state.id.getBytes(US_ASCII);
     Stream<CompletableFuture<?>> others =
         state.topology().nodes().stream()
-            .filter(node -> !node.hasFailed() && !node.id().equals(id))
+            .filter(node -> !node.hasFailed() && !node.id().equals(state.id))
             .map(node -> addresses.address(node.id()))
             .filter(Objects::nonNull)
-            .map(address -> bus.ask(address, Kind.SAVE, sender, WAIT_MILLIS));
-    await(all(Stream.concat(Stream.of(file.flush()), others)));
+            .map(address -> state.bus.ask(address, Kind.SAVE, sender, WAIT_MILLIS));
+    await(Futures.all(Stream.concat(Stream.of(state.topologyFile.flush()), others)));
   }
 
   /**
@@ -111,27 +95,27 @@ final class SharedStateSync {
   void fetch(Supplier<Collection<String>> seeds) {
     CompletableFuture<@Nullable Void> current = new CompletableFuture<>();
     Stream<String> peers =
-        saved().nodes().stream()
-            .filter(node -> !node.hasFailed() && !node.id().equals(id))
+        state.lastKnown().nodes().stream()
+            .filter(node -> !node.hasFailed() && !node.id().equals(state.id))
             .map(Node::busAddress);
     CompletableFuture<?> fromSeeds =
         CompletableFuture.supplyAsync(seeds, Thread::startVirtualThread)
             .thenCompose(found -> ask(found.stream(), current));
-    await(CompletableFuture.anyOf(current, all(Stream.of(ask(peers, current), fromSeeds))));
+    await(CompletableFuture.anyOf(current, Futures.all(Stream.of(ask(peers, current), fromSeeds))));
   }
 
   private CompletableFuture<Void> ask(
       Stream<String> nodes, CompletableFuture<@Nullable Void> current) {
-    return all(
+    return Futures.all(
         nodes
             .limit(ASKED_MAX)
-            .map(address -> bus.ask(address, Kind.LAST_KNOWN, new byte[0], WAIT_MILLIS))
+            .map(address -> state.bus.ask(address, Kind.LAST_KNOWN, new byte[0], WAIT_MILLIS))
             .map(reply -> reply.thenAccept(json -> consider(json, current))));
   }
 
   private synchronized void consider(byte[] json, CompletableFuture<@Nullable Void> current) {
     Answer answer = ClusterJson.readUnchecked(json, Answer.class);
-    String own = membership.cluster();
+    String own = state.membership.cluster();
     if (own == null || ClusterIds.areRelated(own, answer.cluster)) {
       if (answer.topology.epoch() > fetched.epoch()) {
         fetched = answer.topology;
@@ -140,10 +124,6 @@ final class SharedStateSync {
         current.complete(null);
       }
     }
-  }
-
-  private static CompletableFuture<Void> all(Stream<CompletableFuture<?>> futures) {
-    return CompletableFuture.allOf(futures.toArray(CompletableFuture<?>[]::new));
   }
 
   /** Ignores failures, because a node that does not answer catches up through the leader. */

@@ -1,6 +1,5 @@
 package io.hydrion.cluster.agent;
 
-import io.hydrion.util.time.Clock;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -16,19 +15,17 @@ final class StallGuard {
   private final AgentState state;
   private final Watchdog watchdog;
   private final Leadership leadership;
-  private final Clock clock;
 
   private volatile long checkedNanos;
 
   /** The name of the server component that is stalled, or null. */
   private volatile @Nullable String stalled;
 
-  StallGuard(AgentState state, Watchdog watchdog, Leadership leadership, Clock clock) {
+  StallGuard(AgentState state, Watchdog watchdog, Leadership leadership) {
     this.state = state;
     this.watchdog = watchdog;
     this.leadership = leadership;
-    this.clock = clock;
-    checkedNanos = clock.nanos();
+    checkedNanos = state.clock.nanos();
   }
 
   boolean isStalled() {
@@ -61,6 +58,6 @@ final class StallGuard {
   boolean isResponsive() {
     long timeoutMillis = Math.max(state.leaseMillis(), Watchdog.DISK_TIMEOUT_MILLIS);
     return stalled == null
-        && TimeUnit.NANOSECONDS.toMillis(clock.nanos() - checkedNanos) < timeoutMillis;
+        && TimeUnit.NANOSECONDS.toMillis(state.clock.nanos() - checkedNanos) < timeoutMillis;
   }
 }

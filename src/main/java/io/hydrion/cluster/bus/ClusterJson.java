@@ -1,11 +1,13 @@
 package io.hydrion.cluster.bus;
 
 import com.fasterxml.jackson.annotation.JsonAutoDetect.Visibility;
+import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonInclude.Include;
 import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.JsonSubTypes;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import com.fasterxml.jackson.annotation.JsonValue;
 import com.fasterxml.jackson.annotation.Nulls;
 import com.fasterxml.jackson.annotation.PropertyAccessor;
 import com.fasterxml.jackson.core.JsonGenerator;
@@ -22,18 +24,14 @@ import com.fasterxml.jackson.databind.introspect.JacksonAnnotationIntrospector;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.ser.std.StdSerializer;
-import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
-import io.hydrion.cluster.topology.UnownedSlots;
 import io.hydrion.util.Slots;
 import java.io.IOException;
 import java.lang.reflect.RecordComponent;
 import java.util.BitSet;
-import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
 import java.util.concurrent.CompletionException;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,12 +48,11 @@ public final class ClusterJson {
           .visibility(PropertyAccessor.CREATOR, Visibility.ANY)
           .annotationIntrospector(new RequiredComponents())
           .addMixIn(TopologyChange.class, ChangeNames.class)
+          .addMixIn(Topology.class, TopologyAsParts.class)
           .addModule(
               new SimpleModule()
                   .addSerializer(new SlotsWriter())
-                  .addDeserializer(BitSet.class, new SlotsReader())
-                  .addSerializer(new TopologyWriter())
-                  .addDeserializer(Topology.class, new TopologyReader()))
+                  .addDeserializer(BitSet.class, new SlotsReader()))
           .build();
 
   private ClusterJson() {}
@@ -150,64 +147,13 @@ public final class ClusterJson {
     }
   }
 
-  /** The serialized form of a {@link Topology}. */
-  private record Parts(
-      long epoch,
-      List<Node> nodes,
-      Map<String, BitSet> slots,
-      BitSet pinned,
-      Map<Integer, String> moves,
-      @Nullable List<String> left,
-      @Nullable String file,
-      @Nullable Map<String, UnownedSlots> copies,
-      @Nullable Map<String, String> shared) {}
+  /** Makes Jackson write and read a {@link Topology} as its parts. */
+  abstract static class TopologyAsParts {
+    @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
+    TopologyAsParts(Topology.Parts parts) {}
 
-  private static final class TopologyWriter extends StdSerializer<Topology> {
-    private static final long serialVersionUID = 1L;
-
-    TopologyWriter() {
-      super(Topology.class);
-    }
-
-    @Override
-    public void serialize(Topology topology, JsonGenerator out, SerializerProvider provider)
-        throws IOException {
-      out.writeObject(
-          new Parts(
-              topology.epoch(),
-              List.copyOf(topology.nodes()),
-              topology.slots(),
-              topology.pinned(),
-              topology.splitSlots(),
-              topology.left(),
-              topology.file(),
-              new TreeMap<>(topology.copies()),
-              new TreeMap<>(topology.shared())));
-    }
-  }
-
-  private static final class TopologyReader extends StdDeserializer<Topology> {
-    private static final long serialVersionUID = 1L;
-
-    TopologyReader() {
-      super(Topology.class);
-    }
-
-    @Override
-    public Topology deserialize(JsonParser in, DeserializationContext context) throws IOException {
-      Parts parts = in.readValueAs(Parts.class);
-      List<String> left = parts.left == null ? List.of() : parts.left;
-      return Topology.of(
-          parts.epoch,
-          parts.nodes,
-          parts.slots,
-          parts.pinned,
-          parts.moves,
-          left,
-          parts.file,
-          parts.copies == null ? Map.of() : parts.copies,
-          parts.shared == null ? Map.of() : parts.shared);
-    }
+    @JsonValue
+    abstract Topology.Parts parts();
   }
 
   private static final class SlotsWriter extends StdSerializer<BitSet> {
@@ -220,16 +166,8 @@ public final class ClusterJson {
     @Override
     public void serialize(BitSet slots, JsonGenerator out, SerializerProvider provider)
         throws IOException {
-      StringBuilder text = new StringBuilder();
-      for (int from = slots.nextSetBit(0); from >= 0; ) {
-        int end = slots.nextClearBit(from);
-        text.append(text.isEmpty() ? "" : ",").append(from);
-        if (end > from + 1) {
-          text.append('-').append(end - 1);
-        }
-        from = slots.nextSetBit(end);
-      }
-      out.writeString(text.toString());
+      out.writeString(
+          Slots.ranges(slots).stream().map(Slots.Range::toString).collect(Collectors.joining(",")));
     }
   }
 

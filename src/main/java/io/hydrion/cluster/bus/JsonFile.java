@@ -37,15 +37,8 @@ public final class JsonFile {
 
   public static void write(Disk disk, Path directory, String name, Object value)
       throws IOException {
-    Path next = directory.resolve(name + ".new");
     disk.createDirectory(directory);
-    disk.delete(next);
-    byte[] json = ClusterJson.write(value);
-    try (Disk.Output out = disk.create(next)) {
-      out.write(json, 0, json.length);
-      out.sync();
-    }
-    disk.rename(next, directory.resolve(name));
-    disk.syncDirectory(directory);
+    disk.replace(
+        directory.resolve(name), directory.resolve(name + ".new"), ClusterJson.write(value));
   }
 }

@@ -1,5 +1,6 @@
 package io.hydrion.cluster.bus;
 
+import io.hydrion.cluster.topology.Futures;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
@@ -12,15 +13,6 @@ public final class SerialExecutor extends ScheduledThreadPoolExecutor {
   }
 
   public <T> CompletableFuture<T> call(Callable<T> task) {
-    CompletableFuture<T> result = new CompletableFuture<>();
-    execute(
-        () -> {
-          try {
-            result.complete(task.call());
-          } catch (Exception e) {
-            result.completeExceptionally(e);
-          }
-        });
-    return result;
+    return Futures.call(this, task);
   }
 }

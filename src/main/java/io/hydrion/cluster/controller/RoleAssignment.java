@@ -141,9 +141,7 @@ final class RoleAssignment {
       }
     }
     if (changes.isEmpty() && topology.slots().isEmpty() && mayBegin(topology, alive, nowNanos)) {
-      BitSet all = new BitSet();
-      all.set(0, Slots.COUNT);
-      changes.add(new TopologyChange.Place(Map.of(primary.id(), all)));
+      changes.add(new TopologyChange.Place(Map.of(primary.id(), Slots.all())));
     }
   }
 

@@ -90,7 +90,6 @@ public final class ClusterMerger {
    * @param mover moves this node into a larger cluster
    */
   public ClusterMerger(
-      String id,
       ClusterBus bus,
       Gossip gossip,
       Membership membership,
@@ -98,7 +97,7 @@ public final class ClusterMerger {
       SerialExecutor loop,
       Supplier<Home> home,
       Consumer<Home> mover) {
-    this.id = id;
+    id = bus.id();
     this.bus = bus;
     this.gossip = gossip;
     this.membership = membership;

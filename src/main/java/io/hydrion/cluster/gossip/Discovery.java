@@ -64,7 +64,6 @@ public final class Discovery {
   private volatile @Nullable String problem;
 
   public Discovery(
-      String id,
       @Nullable ClusterFile file,
       Membership membership,
       ClusterBus bus,
@@ -73,7 +72,7 @@ public final class Discovery {
       Executor loop,
       Joiner joiner,
       Runnable founder) {
-    this.id = id;
+    id = bus.id();
     this.file = file;
     this.membership = membership;
     this.bus = bus;

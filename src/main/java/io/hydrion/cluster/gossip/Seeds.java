@@ -7,6 +7,7 @@ import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
 import io.hydrion.cluster.bus.ClusterJson;
 import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
+import io.hydrion.cluster.topology.Announcement;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.config.Settings;
@@ -39,7 +40,6 @@ import org.slf4j.LoggerFactory;
 public final class Seeds {
   private static final Logger LOG = LoggerFactory.getLogger(Seeds.class);
 
-  public static final int BUS_PORT_DISTANCE = 10_000;
   static final long PERIOD_MILLIS = 500;
 
   /**
@@ -181,7 +181,7 @@ public final class Seeds {
   private static int busPort(String ports) {
     int at = ports.indexOf('@');
     return at < 0
-        ? Integer.parseInt(ports) + BUS_PORT_DISTANCE
+        ? Integer.parseInt(ports) + Announcement.BUS_PORT_DISTANCE
         : Integer.parseInt(ports.substring(at + 1));
   }
 

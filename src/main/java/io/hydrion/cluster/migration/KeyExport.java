@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,13 +26,16 @@ final class KeyExport implements SlotContents.Export {
   private final MigrationContext server;
   private final BitSet slots;
   private final SlotContents.Sink to;
+  private final BooleanSupplier isAborted;
   private final Sender sender = new Sender();
   private final SlotFilter filter;
 
   /** The changes since the snapshot; null before it. */
   private @Nullable BacklogReader changes;
 
-  KeyExport(MigrationContext server, BitSet slots, SlotContents.Sink to) {
+  KeyExport(
+      MigrationContext server, BitSet slots, SlotContents.Sink to, BooleanSupplier isAborted) {
+    this.isAborted = isAborted;
     this.server = server;
     this.slots = slots;
     this.to = to;
@@ -46,8 +50,8 @@ final class KeyExport implements SlotContents.Export {
           .readSlots(
               slots,
               () -> changes = server.replication().history().tail(),
-              rdb -> RdbToCommands.convert(rdb, sender, -1, to::isAborted),
-              to::isAborted);
+              rdb -> RdbToCommands.convert(rdb, sender, -1, isAborted),
+              isAborted);
     } else {
       sendChanges(changes);
     }
@@ -56,7 +60,7 @@ final class KeyExport implements SlotContents.Export {
 
   private void sendChanges(BacklogReader from) throws IOException {
     for (long left = from.behind(); left > 0; ) {
-      if (to.isAborted()) {
+      if (isAborted.getAsBoolean()) {
         throw new IOException("aborted");
       }
       byte[] piece = from.read();
@@ -83,7 +87,7 @@ final class KeyExport implements SlotContents.Export {
   }
 
   /** An output that sends its bytes to the migration target in fixed-size chunks. */
-  private final class Sender implements Disk.Output {
+  private final class Sender implements Disk.Pipe {
     private final byte[] buffer = new byte[CHUNK_BYTES];
     private int used;
     private long sent;
@@ -111,23 +115,8 @@ final class KeyExport implements SlotContents.Export {
     }
 
     @Override
-    public void sync() throws IOException {
-      flush();
-    }
-
-    @Override
-    public void truncate(long size) {
-      throw new UnsupportedOperationException("what has been sent is gone");
-    }
-
-    @Override
     public long size() {
       return sent + used;
-    }
-
-    @Override
-    public void close() throws IOException {
-      flush();
     }
   }
 }

@@ -16,26 +16,30 @@ import org.slf4j.LoggerFactory;
  * Removes what this node has of slots that it does not own, because they have moved away, were
  * given to another node, or never finished arriving.
  */
-final class Leftovers {
+public final class Leftovers {
   private static final Logger LOG = LoggerFactory.getLogger(Leftovers.class);
 
-  private Leftovers() {}
+  private final MigrationContext server;
+  private final Cluster cluster;
+
+  Leftovers(MigrationContext server) {
+    this.server = server;
+    cluster = server.cluster();
+  }
 
   /** Returns the slots that this node is listed as receiving, and those with leftover keys. */
-  static BitSet find(MigrationContext server) {
-    Topology topology = server.cluster().view().topology();
-    String id = server.cluster().id();
-    BitSet slots = new BitSet();
-    slots.set(0, Slots.COUNT);
-    slots = leftover(server, server.keys().occupied(slots));
+  BitSet find() {
+    Topology topology = cluster.view().topology();
+    String id = cluster.id();
+    BitSet slots = leftover(server.keys().occupied(Slots.all()));
     slots.or(topology.copies(id).incoming());
     slots.andNot(topology.slots(id));
     return slots;
   }
 
-  private static BitSet leftover(MigrationContext server, BitSet slots) {
+  private BitSet leftover(BitSet slots) {
     BitSet found = new BitSet();
-    slots.stream().filter(slot -> isLeftover(server, slot)).forEach(found::set);
+    slots.stream().filter(slot -> isLeftover(slot)).forEach(found::set);
     return found;
   }
 
@@ -43,13 +47,16 @@ final class Leftovers {
    * Whether this node has no use for what it has of a slot. Unless that is known to be stale, it
    * may be the only copy, and stays while the owner has failed or nothing can be quarantined.
    */
-  private static boolean isLeftover(MigrationContext server, int slot) {
-    Cluster cluster = server.cluster();
+  private boolean isLeftover(int slot) {
+
     TopologyView view = cluster.view();
     Topology topology = view.topology();
     Node owner = topology.owner(slot);
     UnownedSlots copies = topology.copies(cluster.id());
-    return !view.isSelf(owner)
+    Node self = view.self();
+    // A node may become a replica during a removal, and then has its primary's data in these slots.
+    return (self == null || self.isPrimary())
+        && !view.isSelf(owner)
         && (copies.stale().get(slot)
             || (owner != null
                 && !owner.hasFailed()
@@ -66,25 +73,22 @@ final class Leftovers {
    * @param areCopies whether another node is known to have the keys; if not, they are first saved
    *     to a quarantine file
    */
-  static void abandon(MigrationContext server, BitSet slots, boolean areCopies) {
-    Cluster cluster = server.cluster();
+  void abandon(BitSet slots, boolean areCopies) {
+
     Topology before = cluster.view().topology();
     // The events stay hidden if their owner has failed, since it may have lost them.
-    BitSet imported = new BitSet();
-    before.slotOwners().stream()
-        .filter(owner -> !owner.hasFailed())
-        .forEach(owner -> imported.or(before.slots(owner.id())));
+    BitSet imported = before.liveSlots();
     imported.and(before.copies(cluster.id()).incoming());
     imported.and(slots);
     String error = cluster.change(new TopologyChange.Abandon(slots, cluster.id()));
     try {
       if (error == null) {
-        BitSet unwanted = leftover(server, slots);
+        BitSet unwanted = leftover(slots);
         if (!areCopies) {
-          quarantine(server, unwanted);
+          quarantine(server.keys(), unwanted);
         }
-        drop(server, server.keys(), unwanted);
-        drop(server, server.streams(), leftover(server, imported));
+        drop(server.keys(), unwanted);
+        drop(server.streams(), leftover(imported));
       }
     } catch (IOException e) {
       error = e.toString();
@@ -95,38 +99,32 @@ final class Leftovers {
     }
   }
 
-  /** Quarantines the keys of slots that this node does not own, if there are any. */
-  static void quarantine(MigrationContext server, BitSet slots) throws IOException {
-    BitSet found = server.keys().occupied(slots);
-    found.andNot(server.replication().copiedSlots());
-    if (!found.isEmpty()) {
-      server
-          .replication()
-          .quarantine()
-          .save("leftover-keys", found, nothing -> {}, server.cluster()::isClosed);
-    }
+  /** Quarantines one kind of contents of slots that this node does not own. */
+  void quarantine(SlotContents contents, BitSet slots) throws IOException {
+    contents.quarantine(slots, server.replication().quarantine(), cluster::isClosed);
   }
 
-  /** Quarantines the event streams of slots that this node does not own, if there are any. */
-  static void quarantineStreams(MigrationContext server, BitSet slots) throws IOException {
-    BitSet found = server.streams().occupied(slots);
-    if (!found.isEmpty()) {
-      server
-          .replication()
-          .quarantine()
-          .save(
-              "leftover-events",
-              new BitSet(),
-              to -> server.streams().writeTo(to, found),
-              server.cluster()::isClosed);
+  /**
+   * Drops this primary's hidden event streams of slots that have moved to a running node, so that
+   * they can be scavenged. Blocks.
+   */
+  public void dropMovedStreams() {
+    Topology topology = cluster.view().topology();
+    BitSet moved = topology.liveSlots();
+    moved.and(topology.copies(cluster.id()).stale());
+    try {
+      if (cluster.hasLease()) {
+        drop(server.streams(), leftover(moved));
+      }
+    } catch (IOException e) {
+      LOG.warn("The events of moved slots stay here for now: {}", e.toString());
     }
   }
 
   /** Drops one kind of contents of slots, for as long as they are leftovers. */
-  static void drop(MigrationContext server, SlotContents contents, BitSet slots)
-      throws IOException {
+  void drop(SlotContents contents, BitSet slots) throws IOException {
     if (!slots.isEmpty()) {
-      contents.drop(slots, slot -> isLeftover(server, slot));
+      contents.drop(slots, slot -> isLeftover(slot));
     }
   }
 }

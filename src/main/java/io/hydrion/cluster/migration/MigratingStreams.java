@@ -1,9 +1,10 @@
 package io.hydrion.cluster.migration;
 
-import io.hydrion.persistence.rdb.RdbFileWriter;
+import io.hydrion.durability.Quarantine;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
@@ -37,15 +38,16 @@ public interface MigratingStreams extends SlotContents {
   }
 
   @Override
-  default Export export(BitSet slots, Sink to) throws IOException {
+  default Export export(BitSet slots, Sink to, BooleanSupplier isAborted) throws IOException {
     return () -> {};
   }
 
   @Override
   default void drop(BitSet slots, IntPredicate mayDrop) throws IOException {}
 
-  /** Adds the event streams of slots to an RDB file. */
-  default void writeTo(RdbFileWriter file, BitSet slots) throws IOException {}
+  @Override
+  default void quarantine(BitSet slots, Quarantine to, BooleanSupplier isAborted)
+      throws IOException {}
 
   /** Appends event records that another node has exported. */
   default void receive(byte[] records) throws IOException {

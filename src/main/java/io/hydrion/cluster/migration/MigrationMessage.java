@@ -86,15 +86,9 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
   }
 
   static MigrationMessage begin(long move, String from, BitSet slots) {
-    return new MigrationMessage(Kind.BEGIN, move, body(from, slots));
-  }
-
-  private static byte[] body(String from, BitSet slots) {
     byte[] bits = slots.toByteArray();
-    byte[] body = new byte[ID + bits.length];
-    System.arraycopy(from.getBytes(US_ASCII), 0, body, 0, ID);
-    System.arraycopy(bits, 0, body, ID, bits.length);
-    return body;
+    ByteBuffer body = ByteBuffer.allocate(ID + bits.length).put(from.getBytes(US_ASCII)).put(bits);
+    return new MigrationMessage(Kind.BEGIN, move, body.array());
   }
 
   /** Creates a message that contains only the sender's id. */

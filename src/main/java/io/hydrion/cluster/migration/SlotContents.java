@@ -1,7 +1,9 @@
 package io.hydrion.cluster.migration;
 
+import io.hydrion.durability.Quarantine;
 import java.io.IOException;
 import java.util.BitSet;
+import java.util.function.BooleanSupplier;
 import java.util.function.IntPredicate;
 
 /**
@@ -12,8 +14,11 @@ public interface SlotContents {
   /** Returns those of the given slots that are not empty on this node. */
   BitSet occupied(BitSet slots) throws IOException;
 
+  /** Saves the contents of slots to a quarantine file, unless they are empty or known copies. */
+  void quarantine(BitSet slots, Quarantine to, BooleanSupplier isAborted) throws IOException;
+
   /** Prepares to send the contents of slots to another node. */
-  Export export(BitSet slots, Sink to) throws IOException;
+  Export export(BitSet slots, Sink to, BooleanSupplier isAborted) throws IOException;
 
   /**
    * Deletes the contents of slots, here and on this node's replicas.
@@ -25,9 +30,6 @@ public interface SlotContents {
   /** Takes exported data to the other node. */
   interface Sink {
     void accept(byte[] data) throws IOException;
-
-    /** Whether the export is no longer wanted. */
-    boolean isAborted();
   }
 
   /** A running export. Belongs to one thread. */

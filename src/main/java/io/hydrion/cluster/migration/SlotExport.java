@@ -10,7 +10,7 @@ import java.io.IOException;
 import java.util.BitSet;
 import java.util.List;
 import java.util.concurrent.CancellationException;
-import java.util.concurrent.ExecutionException;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
@@ -151,7 +151,7 @@ public final class SlotExport {
     }
     state = State.CLEANING;
     // Event streams stay hidden, because reads that began before the handover may be using them.
-    Leftovers.drop(server, server.keys(), slots);
+    server.leftovers().drop(server.keys(), slots);
   }
 
   /**
@@ -184,8 +184,8 @@ public final class SlotExport {
   }
 
   private void copy() throws IOException {
-    try (SlotContents.Export events = server.streams().export(slots, sink(Kind.EVENTS));
-        SlotContents.Export keys = server.keys().export(slots, sink(Kind.COMMANDS))) {
+    try (SlotContents.Export events = export(server.streams(), Kind.EVENTS);
+        SlotContents.Export keys = export(server.keys(), Kind.COMMANDS)) {
       List<SlotContents.Export> exports = List.of(events, keys);
       send(exports);
       state = State.CATCHING_UP;
@@ -214,25 +214,15 @@ public final class SlotExport {
     }
   }
 
-  private SlotContents.Sink sink(Kind kind) {
-    return new SlotContents.Sink() {
-      @Override
-      public void accept(byte[] data) throws IOException {
-        if (isAborted) {
-          throw new IOException("aborted");
-        }
-        transfer(kind, data);
-      }
-
-      @Override
-      public boolean isAborted() {
-        return isAborted;
-      }
-    };
+  private SlotContents.Export export(SlotContents contents, Kind kind) throws IOException {
+    return contents.export(slots, data -> transfer(kind, data), () -> isAborted);
   }
 
   // only the migration thread updates "sent"
   private void transfer(Kind kind, byte[] body) throws IOException {
+    if (isAborted) {
+      throw new IOException("aborted");
+    }
     isUnsettled = true;
     ask(new MigrationMessage(kind, number, body), timeoutMillis());
     sent += body.length;
@@ -305,20 +295,15 @@ public final class SlotExport {
 
   private byte[] ask(MigrationMessage message, long timeoutMillis) throws IOException {
     try {
-      return server
-          .quorum()
-          .ask(to, message.toBytes(), timeoutMillis)
-          .get(timeoutMillis, TimeUnit.MILLISECONDS);
-    } catch (ExecutionException e) {
-      throw new IOException(
-          "node " + to + " does not take the slots: " + OsErrors.withoutClasses(e), e);
+      return server.quorum().ask(to, message.toBytes(), timeoutMillis).join();
+    } catch (CompletionException e) {
+      String outcome =
+          e.getCause() instanceof TimeoutException
+              ? "answer"
+              : "take the slots: " + OsErrors.withoutClasses(e);
+      throw new IOException("node " + to + " does not " + outcome, e);
     } catch (NoMemoryException e) {
       throw new IOException(e.getMessage(), e);
-    } catch (TimeoutException e) {
-      throw new IOException("node " + to + " does not answer", e);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IOException("interrupted", e);
     }
   }
 }

@@ -90,11 +90,7 @@ final class SlotImport {
             0,
             TimeUnit.SECONDS,
             new LinkedBlockingQueue<>(WAITING_MAX),
-            task -> {
-              Thread made = new Thread(task, "hydrion-slot-import");
-              made.setDaemon(true);
-              return made;
-            });
+            Thread.ofPlatform().daemon().name("hydrion-slot-import").factory());
     server.expiry().suspend(); // the migration source decides when keys expire
   }
 
@@ -256,7 +252,7 @@ final class SlotImport {
     try {
       if (!worked) {
         Node source = server.cluster().view().topology().node(from);
-        Leftovers.abandon(server, slots, hasBegun && source != null && !source.hasFailed());
+        server.leftovers().abandon(slots, hasBegun && source != null && !source.hasFailed());
       }
     } finally {
       server.expiry().resume();
@@ -274,12 +270,12 @@ final class SlotImport {
     BitSet unknown = (BitSet) slots.clone();
     unknown.andNot(copies.stale());
     unknown.andNot(copies.incoming());
-    Leftovers.quarantineStreams(server, unknown);
+    server.leftovers().quarantine(server.streams(), unknown);
     String error = cluster.change(new TopologyChange.Receive(slots, cluster.id()));
     if (error != null || !cluster.owns(from, slots)) {
       throw new IOException(error == null ? "the slots belong to another node" : error);
     }
-    Leftovers.quarantine(server, slots);
+    server.leftovers().quarantine(server.keys(), slots);
     for (SlotContents contents : server.contents()) {
       contents.drop(slots, slot -> true);
     }

@@ -1,5 +1,6 @@
 package io.hydrion.cluster.migration;
 
+import io.hydrion.durability.Quarantine;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Worker;
@@ -10,7 +11,9 @@ import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.util.NameBatch;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
+import java.io.IOException;
 import java.util.BitSet;
+import java.util.function.BooleanSupplier;
 import java.util.function.IntPredicate;
 
 /** The keys of slots, in all databases. */
@@ -34,8 +37,18 @@ record SlotKeys(MigrationContext server) implements SlotContents {
   }
 
   @Override
-  public Export export(BitSet slots, Sink to) {
-    return new KeyExport(server, slots, to);
+  public void quarantine(BitSet slots, Quarantine to, BooleanSupplier isAborted)
+      throws IOException {
+    BitSet found = occupied(slots);
+    found.andNot(server.replication().copiedSlots());
+    if (!found.isEmpty()) {
+      to.save("leftover-keys", found, nothing -> {}, isAborted);
+    }
+  }
+
+  @Override
+  public Export export(BitSet slots, Sink to, BooleanSupplier isAborted) {
+    return new KeyExport(server, slots, to, isAborted);
   }
 
   @Override

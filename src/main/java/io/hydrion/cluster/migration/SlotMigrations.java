@@ -13,6 +13,7 @@ import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.NodeProblems;
 import io.hydrion.cluster.controller.Placement;
 import io.hydrion.cluster.migration.MigrationMessage.Kind;
+import io.hydrion.cluster.topology.Futures;
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
@@ -26,7 +27,6 @@ import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
@@ -34,7 +34,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -181,6 +180,10 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     return switchover;
   }
 
+  public Leftovers leftovers() {
+    return server.leftovers();
+  }
+
   private long now() {
     return server.context().clock().monotonicMillis();
   }
@@ -228,7 +231,6 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     slots.flip(0, Slots.COUNT);
     slots = server.streams().occupied(slots);
     for (int slot : slots.stream().toArray()) {
-
       // Refuse to drop the event streams of a slot without an owner, because this node may have the
       // only copy.
       if (!isElsewhere(topology, primary, slot)) {
@@ -275,14 +277,22 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
    * @return the error reply; null on success
    */
   public @Nullable String claim(BitSet slots) {
+    // This node may not know yet that another one has taken the slots, and has keys in them.
+    String error = cluster.catchUp();
+    BitSet taken = cluster.view().topology().liveSlots();
+    taken.and(slots);
+    taken.andNot(cluster.view().topology().slots(cluster.id()));
+    if (error != null || !taken.isEmpty()) {
+      return error != null ? error : "ERR Slot " + taken.nextSetBit(0) + " is already busy";
+    }
     BitSet stale = (BitSet) cluster.view().topology().copies(cluster.id()).stale().clone();
     stale.and(slots);
     if (!server.keys().occupied(stale).isEmpty()) {
       return "TRYAGAIN The target node is still removing outdated keys";
     }
     try {
-      Leftovers.quarantineStreams(server, stale);
-      Leftovers.drop(server, server.streams(), stale);
+      server.leftovers().quarantine(server.streams(), stale);
+      server.leftovers().drop(server.streams(), stale);
     } catch (IOException e) {
       return "ERR The target node cannot remove outdated events: " + e.getMessage();
     }
@@ -296,13 +306,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
    * @return whether every node that has not failed has confirmed that it has them
    */
   public boolean spreadDefinitions() {
-    byte[] question = MigrationMessage.of(Kind.STORES, cluster.id()).toBytes();
-    Stream<CompletableFuture<byte[]>> others =
-        cluster.view().topology().nodes().stream()
-            .filter(node -> !node.hasFailed() && !node.id().equals(cluster.id()))
-            .map(node -> server.quorum().ask(node.id(), question, STORES_MILLIS));
-    CompletableFuture<Void> answers =
-        CompletableFuture.allOf(others.toArray(CompletableFuture<?>[]::new));
+    CompletableFuture<Boolean> answers = server.askOthers(Kind.STORES, STORES_MILLIS);
     boolean isApplied = true;
     try {
       cluster.stores().awaitInStep();
@@ -311,7 +315,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       LOG.warn("This node has yet to apply a change of the stores");
     }
     // An unreachable node catches up through the leader.
-    return answers.handle((done, failure) -> failure == null).join() && isApplied;
+    return answers.join() && isApplied;
   }
 
   /** Sends a request to the event store of the given node. */
@@ -391,42 +395,30 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   public CompletableFuture<byte[]> answer(byte[] question) {
     try {
       MigrationMessage message = MigrationMessage.read(question);
-      if (message.kind() == Kind.CEDE) {
-        return switchover.cede(message.from());
-      } else if (message.kind() == Kind.SUCCEED) {
-        return switchover.succeed();
-      } else if (message.kind() == Kind.PROBE) {
-        return switchover.probe();
-
-      } else if (message.kind() == Kind.STREAM) {
-        return server.streams().answer(message.body());
-      } else if (message.kind() == Kind.LIBRARIES) {
-        return cluster.libraries().copies().answer(message.body());
-      } else if (message.kind() == Kind.LEARN) {
-        return cluster.learn(message.from()).thenApply(done -> new byte[0]);
-      } else if (message.kind() == Kind.STORES) {
-        return cluster
-            .learn(message.from())
-            .thenApplyAsync(
-                done -> storesRevision(),
-                task -> Thread.ofPlatform().daemon().name("hydrion-stores").start(task));
-      } else if (message.kind() == Kind.RUNNING) {
-        SlotExport leaving = export;
-        boolean isRunning = leaving != null && leaving.number() == message.move();
-        return CompletableFuture.completedFuture(isRunning ? new byte[] {1} : Bytes.EMPTY);
-      }
-      return importOf(message).answer(message);
+      return switch (message.kind()) {
+        case CEDE -> switchover.cede(message.from());
+        case SUCCEED -> switchover.succeed();
+        case PROBE -> switchover.probe();
+        case STREAM -> server.streams().answer(message.body());
+        case LIBRARIES -> cluster.libraries().copies().answer(message.body());
+        case LEARN -> cluster.learn(message.from()).thenApply(done -> Bytes.EMPTY);
+        case STORES -> cluster.learn(message.from()).thenCompose(done -> storesRevision());
+        case RUNNING -> {
+          SlotExport leaving = export;
+          boolean isRunning = leaving != null && leaving.number() == message.move();
+          yield CompletableFuture.completedFuture(isRunning ? new byte[] {1} : Bytes.EMPTY);
+        }
+        case BEGIN, COMMANDS, EVENTS, SETTLE, TAKE, DROP -> importOf(message).answer(message);
+      };
     } catch (IOException e) {
       return CompletableFuture.failedFuture(e);
     }
   }
 
-  private byte[] storesRevision() {
-    try {
-      return Bytes.of(cluster.stores().awaitInStep());
-    } catch (IOException e) {
-      throw new CompletionException(e);
-    }
+  private CompletableFuture<byte[]> storesRevision() {
+    return Futures.call(
+        Thread.ofPlatform().daemon().name("hydrion-stores")::start,
+        () -> Bytes.of(cluster.stores().awaitInStep()));
   }
 
   /** Whether this node is the primary of any slot. */
@@ -509,7 +501,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       return;
     }
     BitSet split = SplitSlots.find(cluster);
-    BitSet slots = split.isEmpty() ? Leftovers.find(server) : split;
+    BitSet slots = split.isEmpty() ? server.leftovers().find() : split;
     imports.values().forEach(slotImport -> slots.andNot(slotImport.slots()));
     SlotExport leaving = export;
     if (leaving != null) {
@@ -524,7 +516,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
               () -> {
                 try {
                   if (split.isEmpty()) {
-                    Leftovers.abandon(server, slots, false);
+                    server.leftovers().abandon(slots, false);
                   } else {
                     SplitSlots.reunite(server, slots);
                   }
@@ -665,10 +657,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
 
   private synchronized void begin() {
     if (thread == null && !isClosed) {
-      Thread started = new Thread(this::migrateAway, "hydrion-slot-export");
-      started.setDaemon(true);
-      thread = started;
-      started.start();
+      thread = Thread.ofPlatform().daemon().name("hydrion-slot-export").start(this::migrateAway);
     }
   }
 
@@ -898,11 +887,10 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
 
   /** Gives the replicas of this node to those primaries that need them most. */
   private @Nullable String releaseReplicas() {
-    for (Node replica : new ArrayList<>(cluster.view().topology().replicas(cluster.id()))) {
+    for (Node replica : cluster.view().topology().replicas(cluster.id())) {
       Topology topology = cluster.view().topology();
-      List<Node> others =
-          topology.nodes().stream().filter(node -> topology.hasSlots(node.id())).toList();
-      Node primary = Placement.primaryFor(replica, topology, others, Integer.MAX_VALUE);
+      Node primary =
+          Placement.primaryFor(replica, topology, topology.slotOwners(), Integer.MAX_VALUE);
       String error =
           cluster.change(
               new TopologyChange.Replicate(replica.id(), primary == null ? null : primary.id()));

@@ -9,9 +9,11 @@ import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Partition;
+import io.hydrion.util.Slots;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.util.BitSet;
+import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,20 +30,12 @@ final class SplitSlots {
   /** Returns a split slot whose keys this node can return now, or none. */
   static BitSet find(Cluster cluster) {
     Topology topology = cluster.view().topology();
-    BitSet found = new BitSet();
-    topology
-        .splitSlots()
-        .forEach(
-            (slot, holder) -> {
-              Node owner = topology.owner(slot);
-              if (holder.equals(cluster.id())
-                  && owner != null
-                  && !owner.hasFailed()
-                  && found.isEmpty()) {
-                found.set(slot);
-              }
-            });
-    return found;
+    for (Map.Entry<Integer, String> split : topology.splitSlots().entrySet()) {
+      if (split.getValue().equals(cluster.id()) && topology.liveSlots().get(split.getKey())) {
+        return Slots.only(split.getKey());
+      }
+    }
+    return new BitSet();
   }
 
   /** Returns the keys of the slot that {@link #find} has found, and lets its owner serve it. */

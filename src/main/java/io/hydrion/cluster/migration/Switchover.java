@@ -7,6 +7,7 @@ import static java.util.Objects.requireNonNullElse;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.controller.Successors;
 import io.hydrion.cluster.migration.MigrationMessage.Kind;
+import io.hydrion.cluster.topology.Futures;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
@@ -20,7 +21,6 @@ import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.BitSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -246,7 +246,7 @@ public final class Switchover {
     for (Node replica : successors(id, among)) {
       probes.put(replica, ask(replica, Kind.PROBE, PROBE_MILLIS));
     }
-    CompletableFuture.allOf(probes.values().toArray(CompletableFuture<?>[]::new))
+    Futures.all(probes.values().stream())
         .completeOnTimeout(null, HEALTHY_MILLIS, TimeUnit.MILLISECONDS)
         .join();
     List<Node> healthy =
@@ -275,9 +275,7 @@ public final class Switchover {
     CompletableFuture<byte[]> answer =
         cluster.view().isSelf(node)
             ? kind == Kind.PROBE ? probe() : succeed()
-            : server
-                .quorum()
-                .ask(node.id(), MigrationMessage.of(kind, cluster.id()).toBytes(), timeoutMillis);
+            : server.ask(node.id(), kind, timeoutMillis);
     return answer.handle(
         (reply, failure) ->
             Printable.line(
@@ -334,11 +332,7 @@ public final class Switchover {
         primary != null
             && !primary.hasFailed()
             && server
-                .quorum()
-                .ask(
-                    primary.id(),
-                    MigrationMessage.of(Kind.PROBE, cluster.id()).toBytes(),
-                    HEALTHY_MILLIS)
+                .ask(primary.id(), Kind.PROBE, HEALTHY_MILLIS)
                 .handle((reply, failure) -> failure == null)
                 .join();
     return answers && takeOverOrReason() == null ? null : cluster.change(cluster.forcedPromotion());
@@ -360,9 +354,9 @@ public final class Switchover {
         return obstacle;
       }
       cluster.expectSwitchover();
-      byte[] request = MigrationMessage.of(Kind.CEDE, cluster.id()).toBytes();
+
       try {
-        byte[] refusal = server.quorum().ask(primary.id(), request, TAKE_OVER_MILLIS).join();
+        byte[] refusal = server.ask(primary.id(), Kind.CEDE, TAKE_OVER_MILLIS).join();
         if (refusal.length > 0) {
           return Printable.line(new String(refusal, UTF_8));
         }
@@ -418,9 +412,7 @@ public final class Switchover {
     cluster.expectSwitchover();
     // Pause all slots, because this node also takes writes for those that it is importing, and may
     // gain more during the pause.
-    BitSet all = new BitSet();
-    all.set(0, Slots.COUNT);
-    cluster.handover().begin(all);
+    cluster.handover().begin(Slots.all());
     try {
       server.streams().awaitAppends();
       replicas.pauseSignals();
@@ -441,10 +433,7 @@ public final class Switchover {
   /** Tells the new primary about its role, before redirected clients arrive there. */
   private void notifySuccessor(String id) {
     try {
-      server
-          .quorum()
-          .ask(id, MigrationMessage.of(Kind.LEARN, cluster.id()).toBytes(), TELL_MILLIS)
-          .join();
+      server.ask(id, Kind.LEARN, TELL_MILLIS).join();
     } catch (CompletionException e) {
       LOG.warn("Node {} has not confirmed its new role: {}", id, OsErrors.withoutClasses(e));
     }
@@ -452,14 +441,8 @@ public final class Switchover {
 
   /** Tells all nodes of a handover, and waits until they forward no more commands to this one. */
   public void spreadTopology() {
-    byte[] message = MigrationMessage.of(Kind.LEARN, cluster.id()).toBytes();
-    CompletableFuture.allOf(
-            cluster.view().topology().nodes().stream()
-                .filter(node -> !node.hasFailed() && !node.id().equals(cluster.id()))
-                .map(node -> server.quorum().ask(node.id(), message, TELL_MILLIS))
-                .toArray(CompletableFuture<?>[]::new))
-        .exceptionally(failure -> null) // an unreachable node catches up through the leader
-        .join();
+    // An unreachable node catches up through the leader.
+    server.askOthers(Kind.LEARN, TELL_MILLIS).join();
     Uninterruptibles.run(() -> Thread.sleep(REDIRECT_MILLIS));
   }
 

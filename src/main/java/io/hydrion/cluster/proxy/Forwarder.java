@@ -425,7 +425,7 @@ public final class Forwarder implements ClusterState.Forwarding {
    * the reply without it.
    */
   private @Nullable OwnedBytes keepResolved(Pending pending, @Nullable OwnedBytes reply) {
-    InterruptedRead read = reply == null ? null : InterruptedRead.parse(errorOf(reply));
+    InterruptedRead read = reply == null ? null : InterruptedRead.parse(reply);
     if (read == null) {
       return reply;
     }
@@ -433,7 +433,7 @@ public final class Forwarder implements ClusterState.Forwarding {
     pending.call = sentCall.with(sentCall.caller, read.command());
     hold(pending.call.bytes());
     release(sentCall.bytes());
-    return OwnedBytes.wrap(Bytes.of("-" + read.error() + "\r\n"));
+    return read.error();
   }
 
   private static boolean hasCode(OwnedBytes reply, String code) {

@@ -32,7 +32,6 @@ import io.hydrion.util.Scheduler;
 import io.hydrion.util.Slots;
 import io.hydrion.util.time.Clock;
 import java.util.BitSet;
-import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -247,11 +246,9 @@ public final class Proxy {
     // order never pairs a new lease with an old slot map.
     boolean hadLease = hasLease.getAsBoolean();
     Topology topology = currentView.get().topology();
-    List<Node> owners = topology.slotOwners();
     return hadLease
-        && owners.stream().noneMatch(Node::hasFailed)
-        && owners.stream().mapToInt(node -> topology.slots(node.id()).cardinality()).sum()
-            < Slots.COUNT;
+        && topology.slotOwners().stream().noneMatch(Node::hasFailed)
+        && topology.liveSlots().cardinality() < Slots.COUNT;
   }
 
   /**
@@ -406,16 +403,11 @@ public final class Proxy {
    * would silently skip entries.
    */
   static boolean isRepeatable(Request request) {
-    boolean[] onlyReads = {true};
-    request.forEachCommand(
-        each -> {
-          CommandSpec command = each.command();
-          onlyReads[0] &=
-              (command.has(CommandFlags.READONLY) || command.watchesKeys())
-                  && !each.hasFlag(CommandFlags.BLOCKING)
-                  && !command.has(CommandTrait.HAS_SIDE_EFFECTS);
-        });
-    return onlyReads[0];
+    return !request.anyCommand(
+        each ->
+            !(each.command().has(CommandFlags.READONLY) || each.command().watchesKeys())
+                || each.hasFlag(CommandFlags.BLOCKING)
+                || each.command().has(CommandTrait.HAS_SIDE_EFFECTS));
   }
 
   /** Registers a command's keys for client-side caching before the command is forwarded. */

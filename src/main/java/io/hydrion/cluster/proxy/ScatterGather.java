@@ -66,7 +66,19 @@ public final class ScatterGather {
   /** The number of topology epochs that a cluster-wide SCAN cursor can tell apart. */
   private static final int MARKS = (1 << 10) - 1;
 
-  private ScatterGather() {}
+  private final Forwarder forwarder;
+  private final ForwardedClient caller;
+  private final Merge merge;
+  private final boolean isWrite;
+  private final Consumer<OwnedBytes> then;
+
+  private ScatterGather(Forwarder forwarder, Request request, Consumer<OwnedBytes> then) {
+    this.forwarder = forwarder;
+    this.then = then;
+    caller = ForwardedClient.of(request.session());
+    merge = request.command().scatter().merge();
+    isWrite = request.isWrite();
+  }
 
   /** Whether a command applies to all nodes with slots, and so must not run on just one. */
   public static boolean isForAll(Request request) {
@@ -124,7 +136,7 @@ public final class ScatterGather {
   static void run(
       Forwarder forwarder, TopologyView view, Request request, Consumer<OwnedBytes> then) {
     try {
-      send(forwarder, view, request, then);
+      new ScatterGather(forwarder, request, then).send(view, request);
     } catch (ReplyTooLargeException | NoMemoryException e) {
       then.accept(NO_MEMORY);
     }
@@ -134,38 +146,30 @@ public final class ScatterGather {
    * Builds and sends the parts of a scattered command. All parts are allocated first, so that
    * running out of memory cannot leave the command partly sent.
    */
-  private static void send(
-      Forwarder forwarder, TopologyView view, Request request, Consumer<OwnedBytes> then) {
+  private void send(TopologyView view, Request request) {
     Topology topology = view.topology();
-    ForwardedClient caller = ForwardedClient.of(request.session());
     Target target = request.command().scatter().target();
-    Merge merge = request.command().scatter().merge();
-    boolean isRepeatable = Proxy.isRepeatable(request);
-    boolean isWrite = request.isWrite();
-    List<Call> calls = new ArrayList<>();
     if (isScan(request)) {
-      scan(forwarder, topology, request, then);
+      scan(topology, request);
     } else if (target == Target.PRIMARIES) {
+      runEverywhere(topology, command(request, request::copy), 1);
+    } else if (target == Target.SCRIPT_NODES) {
+      sendToAll(
+          nodesWithScripts(view),
+          topology,
+          command(request, request::copy),
+          Proxy.isRepeatable(request),
+          then);
+    } else if (target == Target.PRIMARIES_AFTER_WRITES) {
+      // A command that waits for the client's earlier writes is not retried after a failover,
+      // because the new primary has not tracked those writes.
       byte[] command = command(request, request::copy);
-      new Everywhere(forwarder, caller, command, merge, isWrite, then).run(topology, 1);
-    } else if (!isSplitByKey(target, true)) {
-      byte[] command = command(request, i -> request.copy(i));
-      List<Node> nodes =
-          target == Target.SCRIPT_NODES ? nodesWithScripts(view) : topology.slotOwners();
-      Gathering gathering =
-          new Gathering(forwarder, nodes.size(), new int[0], merge, isWrite, then);
+      List<Node> nodes = topology.slotOwners();
+      Gathering gathering = new Gathering(nodes.size(), new int[0], then);
       for (int i = 0; i < nodes.size(); i++) {
         Consumer<OwnedBytes> part = gathering.part(i);
-        Node node = nodes.get(i);
-        // A command that waits for the client's earlier writes is not retried after a failover,
-        // because the new primary has not tracked those writes.
-        if (target == Target.PRIMARIES_AFTER_WRITES) {
-          forwarder.ask(caller, node, true, command, reply -> part.accept(OwnedBytes.wrap(reply)));
-        } else {
-          calls.add(
-              new Call(
-                  caller, Kind.LONG, 0, node, isRepeatable, OwnedBytes.wrap(command), 1, part));
-        }
+        forwarder.ask(
+            caller, nodes.get(i), true, command, reply -> part.accept(OwnedBytes.wrap(reply)));
       }
     } else {
       int step = request.command().keyStep();
@@ -173,73 +177,66 @@ public final class ScatterGather {
       int keys = Math.ceilDiv(end - 1, step);
       int[] partOfKey = Copies.make((long) Integer.BYTES * keys, () -> new int[keys]);
       List<Part> parts = split(request, step, end, partOfKey);
-      Gathering gathering = new Gathering(forwarder, parts.size(), partOfKey, merge, isWrite, then);
-      for (int i = 0; i < parts.size(); i++) {
-        Part part = parts.get(i);
+      Gathering gathering = new Gathering(parts.size(), partOfKey, then);
+      boolean isRepeatable = Proxy.isRepeatable(request);
+      List<Call> calls = new ArrayList<>();
+      for (Part part : parts) {
+        Consumer<OwnedBytes> reply = gathering.part(part.number);
         calls.add(
-            new Call(
-                caller,
-                Kind.LONG,
-                part.slot,
-                null,
-                isRepeatable,
-                part.command,
-                1,
-                gathering.part(i)));
+            new Call(caller, Kind.LONG, part.slot, null, isRepeatable, part.command, 1, reply));
       }
-    }
-    if (!calls.isEmpty()) {
       forwarder.send(calls, topology);
     }
   }
 
-  /**
-   * A command on the keys of all nodes. A node runs it only under the sender's topology, so each
-   * key has been covered once unless slots have moved by the end. It then runs again.
-   */
-  private record Everywhere(
-      Forwarder forwarder,
-      ForwardedClient caller,
+  private void sendToAll(
+      List<Node> nodes,
+      Topology topology,
       byte[] command,
-      Merge merge,
-      boolean isWrite,
-      Consumer<OwnedBytes> then) {
-    void run(Topology topology, int round) {
-      List<Node> nodes = topology.slotOwners();
-      Consumer<OwnedBytes> end =
-          reply -> {
-            Topology newest = forwarder.newest();
-            if (reply.array()[0] == '-' || haveSameSlots(nodes, topology, newest)) {
-              then.accept(reply);
-              return;
-            }
-            reply.release();
-            if (round < ROUNDS_MAX && !newest.slotOwners().isEmpty()) {
-              run(newest, round + 1);
-            } else {
-              then.accept(OwnedBytes.wrap(Bytes.of("-" + SLOTS_MOVING + "\r\n")));
-            }
-          };
-      Gathering gathering = new Gathering(forwarder, nodes.size(), new int[0], merge, isWrite, end);
-      List<Call> calls = new ArrayList<>();
-      for (Node node : nodes) {
-        Consumer<OwnedBytes> part = gathering.part(calls.size());
-        calls.add(
-            new Call(caller, Kind.LONG, 0, node, !isWrite, OwnedBytes.wrap(command), 1, part));
-      }
-      forwarder.send(calls, topology);
+      boolean isRepeatable,
+      Consumer<OwnedBytes> end) {
+    Gathering gathering = new Gathering(nodes.size(), new int[0], end);
+    List<Call> calls = new ArrayList<>();
+    for (Node node : nodes) {
+      Consumer<OwnedBytes> part = gathering.part(calls.size());
+      calls.add(
+          new Call(caller, Kind.LONG, 0, node, isRepeatable, OwnedBytes.wrap(command), 1, part));
     }
+    forwarder.send(calls, topology);
+  }
 
-    /** Whether the nodes, or their successors after a failover, have kept their slots. */
-    private static boolean haveSameSlots(List<Node> nodes, Topology old, Topology newest) {
-      for (Node node : nodes) {
-        Node current = Call.successor(node, newest);
-        if (current == null || !newest.slots(current.id()).equals(old.slots(node.id()))) {
-          return false;
-        }
+  /**
+   * Runs a command on the keys of all nodes. A node runs it only under the sender's topology, so
+   * each key has been covered once unless slots have moved by the end. It then runs again.
+   */
+  private void runEverywhere(Topology topology, byte[] command, int round) {
+    List<Node> nodes = topology.slotOwners();
+    Consumer<OwnedBytes> end =
+        reply -> {
+          Topology newest = forwarder.newest();
+          if (reply.array()[0] == '-' || haveSameSlots(nodes, topology, newest)) {
+            then.accept(reply);
+            return;
+          }
+          reply.release();
+          if (round < ROUNDS_MAX && !newest.slotOwners().isEmpty()) {
+            runEverywhere(newest, command, round + 1);
+          } else {
+            then.accept(OwnedBytes.wrap(Bytes.of("-" + SLOTS_MOVING + "\r\n")));
+          }
+        };
+    sendToAll(nodes, topology, command, !isWrite, end);
+  }
+
+  /** Whether the nodes, or their successors after a failover, have kept their slots. */
+  private static boolean haveSameSlots(List<Node> nodes, Topology old, Topology newest) {
+    for (Node node : nodes) {
+      Node current = Call.successor(node, newest);
+      if (current == null || !newest.slots(current.id()).equals(old.slots(node.id()))) {
+        return false;
       }
-      return true;
     }
+    return true;
   }
 
   /** The part of a split command that covers the keys of one slot. */
@@ -333,8 +330,7 @@ public final class ScatterGather {
 
   // ---- SCAN
 
-  private static void scan(
-      Forwarder forwarder, Topology topology, Request request, Consumer<OwnedBytes> then) {
+  private void scan(Topology topology, Request request) {
     int at = cursorArgument(request);
     long cursor = request.isLong(at) ? request.longAt(at) : 0;
     int slot = slotOf(cursor);
@@ -362,7 +358,6 @@ public final class ScatterGather {
             then.accept(continued(reply, mark, end));
           }
         };
-    ForwardedClient caller = ForwardedClient.of(request.session());
     forwarder.send(
         new Call(caller, Kind.LONG, slot, null, true, OwnedBytes.wrap(command), 1, answer),
         topology);
@@ -571,36 +566,24 @@ public final class ScatterGather {
    * Collects the replies to all parts of a scattered command, and charges their memory to the
    * client.
    */
-  private static final class Gathering {
-    private final Forwarder client;
+  private final class Gathering {
     private final OwnedBytes[] replies;
     private final int[] partOfKey;
-    private final Merge merge;
-    private final boolean isWrite;
-    private final Consumer<OwnedBytes> then;
+    private final Consumer<OwnedBytes> end;
     private final AtomicInteger missing;
     private final AtomicLong heldBytes = new AtomicLong();
 
-    Gathering(
-        Forwarder client,
-        int parts,
-        int[] partOfKey,
-        Merge merge,
-        boolean isWrite,
-        Consumer<OwnedBytes> then) {
-      this.isWrite = isWrite;
-      this.client = client;
+    Gathering(int parts, int[] partOfKey, Consumer<OwnedBytes> end) {
       replies = new OwnedBytes[parts];
       missing = new AtomicInteger(parts);
       this.partOfKey = partOfKey;
-      this.merge = merge;
-      this.then = then;
+      this.end = end;
     }
 
     Consumer<OwnedBytes> part(int i) {
       return reply -> {
         heldBytes.addAndGet(reply.length());
-        if (client.hold(reply.length())) {
+        if (forwarder.hold(reply.length())) {
           replies[i] = reply;
         } else {
           Arrays.fill(replies, NO_MEMORY);
@@ -612,8 +595,8 @@ public final class ScatterGather {
               each.release();
             }
           }
-          client.release(heldBytes.get());
-          then.accept(result);
+          forwarder.release(heldBytes.get());
+          end.accept(result);
         }
       };
     }

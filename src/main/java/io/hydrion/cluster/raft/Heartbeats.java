@@ -87,11 +87,11 @@ public final class Heartbeats {
       boolean isRedundant) {}
 
   private final String id;
-  private final ClusterBus bus;
-  private final Executor loop;
-  private final Membership membership;
+  final ClusterBus bus;
+  final Executor loop;
+  final Membership membership;
   private final Voters voting;
-  private final Supplier<@Nullable Leader> leadership;
+  final Supplier<@Nullable Leader> leadership;
   private final Supplier<Topology> topology;
   private final Function<String, @Nullable String> addresses;
   private final Supplier<@Nullable String> anybody;

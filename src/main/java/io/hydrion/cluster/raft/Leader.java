@@ -3,6 +3,7 @@ package io.hydrion.cluster.raft;
 import io.hydrion.cluster.controller.Controller;
 import io.hydrion.cluster.controller.Heartbeat;
 import io.hydrion.cluster.topology.ClusterHealth;
+import io.hydrion.cluster.topology.Futures;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
@@ -15,10 +16,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -49,26 +51,15 @@ public final class Leader {
   /** The cap on the age of the voters' last confirmation. It is longer than any lease. */
   private static final long AGE_NANOS_MAX = TimeUnit.DAYS.toNanos(1);
 
-  /** Starts and stops voters on other nodes. */
-  interface RemoteVoters {
-    /**
-     * Starts a Raft voter on the node. The future completes when that voter can be added to the
-     * group.
-     */
-    CompletableFuture<Void> begin(String node);
-
-    void end(String node);
-  }
-
   private final String id;
   private final Voter voter;
   private final long term;
   private final Supplier<Topology> topology;
   private final Supplier<Controller.Rules> rules;
   private final IntSupplier timeoutMillis;
-  private final RemoteVoters ballots;
+  private final Voters ballots;
   private final Clock clock;
-  private final ScheduledExecutorService loop;
+  private final Executor loop;
   private final Controller controller;
 
   /** The voters that cannot vote, because their disk is failing or they have no Raft log. */
@@ -105,9 +96,9 @@ public final class Leader {
       Supplier<Topology> topology,
       Supplier<Controller.Rules> rules,
       IntSupplier timeoutMillis,
-      RemoteVoters ballots,
+      Voters ballots,
       Clock clock,
-      ScheduledExecutorService loop) {
+      Executor loop) {
     this.id = id;
     this.voter = voter;
     this.topology = topology;
@@ -284,17 +275,16 @@ public final class Leader {
             ? recover.at(Instant.ofEpochMilli(clock.millis()))
             : changes.get(next);
     put(change, false, 0)
-        .whenComplete(
-            (done, failure) ->
-                loop.execute(
-                    () -> {
-                      if (failure != null) {
-                        LOG.debug("{} was not accepted: {}", change, failure.toString());
-                      } else if (!(change instanceof TopologyChange.InSync)) {
-                        LOG.info(withAddresses(change.describe()));
-                      }
-                      change(changes, next + 1);
-                    }));
+        .whenCompleteAsync(
+            (done, failure) -> {
+              if (failure != null) {
+                LOG.debug("{} was not accepted: {}", change, failure.toString());
+              } else if (!(change instanceof TopologyChange.InSync)) {
+                LOG.info(withAddresses(change.describe()));
+              }
+              change(changes, next + 1);
+            },
+            loop);
   }
 
   private String withAddresses(String text) {
@@ -341,30 +331,16 @@ public final class Leader {
       endPromotion(old);
       return CompletableFuture.failedFuture(new IOException("the primary still serves"));
     }
-    CompletableFuture<Topology> later = new CompletableFuture<>();
-    loop.schedule(
-        () -> pass(put(change, true, waitedMillis + RETRY_MILLIS), later),
-        RETRY_MILLIS,
-        TimeUnit.MILLISECONDS);
-    return later;
+    return CompletableFuture.supplyAsync(
+            () -> put(change, true, waitedMillis + RETRY_MILLIS),
+            CompletableFuture.delayedExecutor(RETRY_MILLIS, TimeUnit.MILLISECONDS, loop))
+        .thenCompose(later -> later);
   }
 
   private void endPromotion(@Nullable String old) {
     if (old != null) {
       controller.endPromotion(old);
     }
-  }
-
-  /** Completes one future with the outcome of another. */
-  static <T> void pass(CompletableFuture<T> from, CompletableFuture<T> to) {
-    from.whenComplete(
-        (value, failure) -> {
-          if (failure == null) {
-            to.complete(value);
-          } else {
-            to.completeExceptionally(failure);
-          }
-        });
   }
 
   private Set<String> nextVoters(Set<String> voters, long now) {
@@ -397,28 +373,22 @@ public final class Leader {
           .whenComplete((done, failure) -> loop.execute(() -> isChangingVoters = false));
       return;
     }
-    Set<String> added = new HashSet<>(next);
-    added.removeAll(voters);
-    Set<String> removed = new HashSet<>(voters);
-    removed.removeAll(next);
-    CompletableFuture<Void> ready =
-        CompletableFuture.allOf(
-            added.stream().map(ballots::begin).toArray(CompletableFuture<?>[]::new));
-    ready
+    List<String> removed = voters.stream().filter(node -> !next.contains(node)).toList();
+    Stream<String> added = next.stream().filter(node -> !voters.contains(node));
+    Futures.all(added.map(node -> ballots.ask(voter, node, true)))
         .thenCompose(begun -> voter.setVoters(next))
         .orTimeout(VOTERS_SECONDS_MAX, TimeUnit.SECONDS)
-        .whenComplete(
-            (done, failure) ->
-                loop.execute(
-                    () -> {
-                      isChangingVoters = false;
-                      if (failure != null) {
-                        LOG.warn("The voters stay the same: {}", failure.toString());
-                      } else {
-                        LOG.info("The cluster has {} voters", next.size());
-                        removed.forEach(ballots::end);
-                        removed.forEach(voter.acknowledgements()::remove);
-                      }
-                    }));
+        .whenCompleteAsync(
+            (done, failure) -> {
+              isChangingVoters = false;
+              if (failure != null) {
+                LOG.warn("The voters stay the same: {}", failure.toString());
+              } else {
+                LOG.info("The cluster has {} voters", next.size());
+                removed.forEach(node -> ballots.ask(voter, node, false));
+                removed.forEach(voter.acknowledgements()::remove);
+              }
+            },
+            loop);
   }
 }

@@ -1,9 +1,9 @@
 package io.hydrion.cluster.raft;
 
-import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
 import io.hydrion.cluster.bus.ClusterJson;
 import io.hydrion.cluster.topology.ChangeRefusedException;
+import io.hydrion.cluster.topology.Futures;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.util.time.Clock;
@@ -13,7 +13,6 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Sends proposed topology changes to the leader and returns the results. Thread-safe. */
@@ -27,102 +26,83 @@ public final class Proposals {
    */
   private record Outcome(@Nullable String refusal, @Nullable Topology topology) {}
 
-  private final ClusterBus bus;
+  private final Heartbeats link;
   private final Clock clock;
-  private final Executor loop;
-  private final Supplier<@Nullable Leader> leadership;
-  private final Supplier<@Nullable String> leaderAddress;
-  private final Supplier<@Nullable String> cluster;
   private final BiConsumer<@Nullable String, Topology> listener;
 
-  public Proposals(
-      ClusterBus bus,
-      Clock clock,
-      Executor loop,
-      Supplier<@Nullable Leader> leadership,
-      Supplier<@Nullable String> leaderAddress,
-      Supplier<@Nullable String> cluster,
-      BiConsumer<@Nullable String, Topology> listener) {
-    this.cluster = cluster;
-    this.bus = bus;
+  /**
+   * @param link knows the leader, and the way to it
+   */
+  public Proposals(Heartbeats link, Clock clock, BiConsumer<@Nullable String, Topology> listener) {
+    this.link = link;
     this.clock = clock;
-    this.loop = loop;
-    this.leadership = leadership;
-    this.leaderAddress = leaderAddress;
     this.listener = listener;
   }
 
   /** Proposes a change, as {@link io.hydrion.cluster.topology.MetadataQuorum#propose} describes. */
   public CompletableFuture<Topology> submit(TopologyChange change) {
-    CompletableFuture<Topology> result = new CompletableFuture<>();
-    long began = clock.nanos();
-    loop.execute(() -> propose(change, result, began));
-    return result;
+    return propose(change, clock.nanos(), link.loop);
   }
 
-  private void propose(TopologyChange change, CompletableFuture<Topology> result, long began) {
-    Leader leading = leadership.get();
+  private CompletableFuture<Topology> propose(TopologyChange change, long began, Executor when) {
+    return Futures.call(when, () -> propose(change, began)).thenCompose(result -> result);
+  }
+
+  private CompletableFuture<Topology> propose(TopologyChange change, long began)
+      throws IOException {
+    Leader leading = link.leadership.get();
     if (leading != null) {
-      Leader.pass(leading.propose(change), result);
-      return;
+      return leading.propose(change);
     }
-    String address = leaderAddress.get();
+    String address = link.leaderAddress();
     if (address == null) {
       if (clock.nanos() - began > TimeUnit.MILLISECONDS.toNanos(PROPOSAL_MILLIS)) {
-        result.completeExceptionally(new IOException("the cluster has no leader"));
-      } else {
-        CompletableFuture.delayedExecutor(RETRY_MILLIS, TimeUnit.MILLISECONDS, loop)
-            .execute(() -> propose(change, result, began));
+        throw new IOException("the cluster has no leader");
       }
-      return;
+      return propose(
+          change,
+          began,
+          CompletableFuture.delayedExecutor(RETRY_MILLIS, TimeUnit.MILLISECONDS, link.loop));
     }
-    String own = cluster.get();
-    bus.ask(address, Kind.PROPOSE, ClusterJson.write(change), PROPOSAL_MILLIS)
-        .thenAccept(json -> settle(own, json, result))
-        .exceptionally(
-            failure -> {
-              result.completeExceptionally(new IOException("the leader has not answered", failure));
-              return null;
-            });
+    String own = link.membership.cluster();
+    return link.bus
+        .ask(address, Kind.PROPOSE, ClusterJson.write(change), PROPOSAL_MILLIS)
+        .exceptionallyCompose(
+            failure ->
+                CompletableFuture.failedFuture(
+                    new IOException("the leader has not answered", failure)))
+        .thenApply(json -> settle(own, ClusterJson.readUnchecked(json, Outcome.class)));
   }
 
-  private void settle(@Nullable String own, byte[] json, CompletableFuture<Topology> result) {
-    try {
-      Outcome outcome = ClusterJson.read(json, Outcome.class);
-      if (outcome.topology == null) {
-        result.completeExceptionally(new ChangeRefusedException(String.valueOf(outcome.refusal)));
-      } else {
-        listener.accept(own, outcome.topology);
-        result.complete(outcome.topology);
-      }
-    } catch (IOException e) {
-      result.completeExceptionally(e);
+  private Topology settle(@Nullable String own, Outcome outcome) {
+    if (outcome.topology == null) {
+      throw new CompletionException(new ChangeRefusedException(String.valueOf(outcome.refusal)));
     }
+    listener.accept(own, outcome.topology);
+    return outcome.topology;
   }
 
   /** Handles a topology change that another node proposes. */
   public CompletableFuture<byte[]> answer(byte[] json) {
-    CompletableFuture<Topology> result = new CompletableFuture<>();
-    loop.execute(
-        () -> {
-          Leader leading = leadership.get();
-          try {
-            TopologyChange change = ClusterJson.read(json, TopologyChange.class);
-            if (leading == null) {
-              throw new IOException("this node does not lead");
-            }
-            Leader.pass(leading.propose(change), result);
-          } catch (IOException e) {
-            result.completeExceptionally(e);
-          }
-        });
-    return result.handle(
-        (done, failure) -> {
-          Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
-          if (cause != null && !(cause instanceof ChangeRefusedException)) {
-            throw new CompletionException(cause);
-          }
-          return ClusterJson.write(new Outcome(cause == null ? null : cause.getMessage(), done));
-        });
+    return Futures.call(link.loop, () -> lead(ClusterJson.read(json, TopologyChange.class)))
+        .thenCompose(result -> result)
+        .handle(
+            (done, failure) -> {
+              Throwable cause =
+                  failure instanceof CompletionException ? failure.getCause() : failure;
+              if (cause != null && !(cause instanceof ChangeRefusedException)) {
+                throw new CompletionException(cause);
+              }
+              return ClusterJson.write(
+                  new Outcome(cause == null ? null : cause.getMessage(), done));
+            });
+  }
+
+  private CompletableFuture<Topology> lead(TopologyChange change) throws IOException {
+    Leader leading = link.leadership.get();
+    if (leading == null) {
+      throw new IOException("this node does not lead");
+    }
+    return leading.propose(change);
   }
 }

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
+import io.hydrion.cluster.topology.Futures;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -148,11 +149,7 @@ final class RaftTransport implements RaftServerRpc {
             10,
             TimeUnit.SECONDS,
             new SynchronousQueue<>(),
-            task -> {
-              Thread thread = new Thread(task, "hydrion-raft");
-              thread.setDaemon(true);
-              return thread;
-            });
+            Thread.ofPlatform().daemon().name("hydrion-raft").factory());
   }
 
   @Override
@@ -160,17 +157,13 @@ final class RaftTransport implements RaftServerRpc {
     link.bus.serve(
         Kind.RAFT,
         question ->
-            CompletableFuture.supplyAsync(
+            Futures.call(
+                threads,
                 () -> {
-                  try {
-                    MessageLite reply = answer(question);
-                    link.terms.mark(term());
-                    return reply.toByteArray();
-                  } catch (IOException e) {
-                    throw new java.io.UncheckedIOException(e);
-                  }
-                },
-                threads));
+                  MessageLite reply = answer(question);
+                  link.terms.mark(term());
+                  return reply.toByteArray();
+                }));
   }
 
   private long term() throws IOException {

@@ -3,6 +3,7 @@ package io.hydrion.cluster.raft;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.cluster.topology.ChangeRefusedException;
+import io.hydrion.cluster.topology.Futures;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import java.io.IOException;
@@ -15,11 +16,13 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.apache.ratis.RaftConfigKeys;
 import org.apache.ratis.conf.RaftProperties;
@@ -229,9 +232,9 @@ public final class Voter implements AutoCloseable {
     return group.getUuid().toString();
   }
 
-  private @Nullable DivisionInfo info() {
+  private <T> @Nullable T read(Function<RaftServer.Division, T> part) {
     try {
-      return server.getDivision(group).getInfo();
+      return part.apply(server.getDivision(group));
     } catch (IOException e) {
       LOG.debug("No state of the voter", e); // the Raft server is starting or stopping
       return null;
@@ -240,7 +243,7 @@ public final class Voter implements AutoCloseable {
 
   /** Whether this voter is the Raft leader and has applied all earlier entries. */
   public boolean isLeader() {
-    DivisionInfo info = info();
+    DivisionInfo info = read(RaftServer.Division::getInfo);
     return info != null && info.isLeader() && info.isLeaderReady();
   }
 
@@ -251,25 +254,25 @@ public final class Voter implements AutoCloseable {
 
   /** The id of the leader as far as it is known. */
   @Nullable String leader() {
-    DivisionInfo info = info();
+    DivisionInfo info = read(RaftServer.Division::getInfo);
     RaftPeerId leader = info == null || !info.isAlive() ? null : info.getLeaderId();
     return leader == null ? null : leader.toString();
   }
 
   long term() {
-    DivisionInfo info = info();
+    DivisionInfo info = read(RaftServer.Division::getInfo);
     return info == null ? 0 : info.getCurrentTerm();
   }
 
   /** The ids of all voters; empty before this one is added. */
   Set<String> voters() {
-    RaftConfiguration voters = configuration();
+    RaftConfiguration voters = read(RaftServer.Division::getRaftConf);
     return voters == null ? Set.of() : ids(voters.getAllPeers());
   }
 
   /** The Raft log index of the last membership change; -1 before this voter has been added. */
   long votersIndex() {
-    RaftConfiguration voters = configuration();
+    RaftConfiguration voters = read(RaftServer.Division::getRaftConf);
     return voters == null ? -1 : voters.getLogEntryIndex();
   }
 
@@ -278,7 +281,7 @@ public final class Voter implements AutoCloseable {
    * removed.
    */
   boolean isAlive() {
-    DivisionInfo info = info();
+    DivisionInfo info = read(RaftServer.Division::getInfo);
     return info != null && info.isAlive();
   }
 
@@ -286,15 +289,6 @@ public final class Voter implements AutoCloseable {
     Set<String> ids = new TreeSet<>();
     peers.forEach(peer -> ids.add(peer.getId().toString()));
     return ids;
-  }
-
-  private @Nullable RaftConfiguration configuration() {
-    try {
-      return server.getDivision(group).getRaftConf();
-    } catch (IOException e) {
-      LOG.debug("No configuration of the voter", e);
-      return null;
-    }
   }
 
   /**
@@ -338,7 +332,7 @@ public final class Voter implements AutoCloseable {
    * a membership change, both the old and the new voter set need a majority.
    */
   long confirmationAgeNanos(long term, long nowNanos) {
-    RaftConfiguration voters = configuration();
+    RaftConfiguration voters = read(RaftServer.Division::getRaftConf);
     return voters == null
         ? FollowerAcks.NEVER
         : Stream.of(voters.getCurrentPeers(), voters.getPreviousPeers())
@@ -365,15 +359,17 @@ public final class Voter implements AutoCloseable {
             .setMessage(message)
             .setType(RaftClientRequest.writeRequestType())
             .build();
-    try {
-      CompletableFuture<RaftClientReply> reply = server.submitClientRequestAsync(request);
-      proposals.add(call);
-      return reply
-          .whenComplete((done, failure) -> proposals.remove(call))
-          .thenCompose(Voter::content);
-    } catch (IOException e) {
-      return CompletableFuture.failedFuture(e);
-    }
+    proposals.add(call);
+    return send(() -> server.submitClientRequestAsync(request))
+        .whenComplete((done, failure) -> proposals.remove(call));
+  }
+
+  /** Makes a request to the Raft server. A refusal fails the future, however Ratis reports it. */
+  private static CompletableFuture<Message> send(
+      Callable<CompletableFuture<RaftClientReply>> request) {
+    return Futures.call(Runnable::run, request)
+        .thenCompose(reply -> reply)
+        .thenCompose(Voter::content);
   }
 
   private static CompletableFuture<Message> content(RaftClientReply reply) {
@@ -387,34 +383,17 @@ public final class Voter implements AutoCloseable {
   CompletableFuture<Void> setVoters(Set<String> nodes) {
     SetConfigurationRequest.Arguments arguments =
         SetConfigurationRequest.Arguments.newBuilder().setServersInNewConf(peers(nodes)).build();
-    try {
-      return server
-          .setConfigurationAsync(
-              new SetConfigurationRequest(client, id, group, calls.incrementAndGet(), arguments))
-          .thenCompose(Voter::content)
-          .thenAccept(reply -> {});
-    } catch (IOException e) {
-      return CompletableFuture.failedFuture(e);
-    }
+    SetConfigurationRequest request =
+        new SetConfigurationRequest(client, id, group, calls.incrementAndGet(), arguments);
+    return send(() -> server.setConfigurationAsync(request)).thenAccept(reply -> {});
   }
 
   /** Lets another voter lead, without the pause of an election timeout. */
   CompletableFuture<Void> transferLeadership(String node) {
-    try {
-      return server
-          .transferLeadershipAsync(
-              new TransferLeadershipRequest(
-                  client,
-                  id,
-                  group,
-                  calls.incrementAndGet(),
-                  RaftPeerId.valueOf(node),
-                  TRANSFER_MILLIS))
-          .thenCompose(Voter::content)
-          .thenAccept(reply -> {});
-    } catch (IOException e) {
-      return CompletableFuture.failedFuture(e);
-    }
+    TransferLeadershipRequest request =
+        new TransferLeadershipRequest(
+            client, id, group, calls.incrementAndGet(), RaftPeerId.valueOf(node), TRANSFER_MILLIS);
+    return send(() -> server.transferLeadershipAsync(request)).thenAccept(reply -> {});
   }
 
   @Override

@@ -352,22 +352,12 @@ public final class Voters {
     }
   }
 
-  /** Returns the callbacks with which the leader starts and stops voters on other nodes. */
-  public Leader.RemoteVoters remoteVoters(Voter leader) {
-    return new Leader.RemoteVoters() {
-      @Override
-      public CompletableFuture<Void> begin(String node) {
-        return send(node, new VoterRequest(leader.cluster(), true, leader.votersIndex()));
-      }
-
-      @Override
-      public void end(String node) {
-        send(node, new VoterRequest(leader.cluster(), false, leader.votersIndex()));
-      }
-    };
-  }
-
-  private CompletableFuture<Void> send(String node, VoterRequest ballot) {
+  /**
+   * Starts or stops the voter on another node, for this node's leading one. After a start, the
+   * future completes when that voter can be added to the group.
+   */
+  CompletableFuture<Void> ask(Voter leader, String node, boolean votes) {
+    VoterRequest ballot = new VoterRequest(leader.cluster(), votes, leader.votersIndex());
     String address = addresses.apply(node);
     return address == null
         ? CompletableFuture.failedFuture(new IOException(node + " is not there"))

@@ -29,7 +29,7 @@ import java.util.function.Supplier;
 
 /** The information that a node announces to the others, based on its settings. Thread-safe. */
 public final class Announcement {
-  private static final int BUS_PORT_DISTANCE = 10_000;
+  public static final int BUS_PORT_DISTANCE = 10_000;
 
   private final Settings settings;
 
@@ -54,25 +54,24 @@ public final class Announcement {
     int plainPort = portOr(CLUSTER_ANNOUNCE_PORT, settings, settings.get(PORT));
     int tlsPort = portOr(CLUSTER_ANNOUNCE_TLS_PORT, settings, settings.get(TLS_PORT));
 
-    NodeInfo info =
-        new NodeInfo(
-                host(),
-                Tls.peersUseTlsPort(settings) ? tlsPort : plainPort,
-                plainPort,
-                tlsPort,
-                portOr(CLUSTER_ANNOUNCE_BUS_PORT, settings, busPort(settings)),
-                settings.get(CLUSTER_ANNOUNCE_HOSTNAME),
-                settings.get(CLUSTER_ZONE),
-                settings.get(CLUSTER_WEIGHT),
-                settings.get(CLUSTER_REPLICA_NO_FAILOVER) ? 0 : settings.get(REPLICA_PRIORITY))
-            .withClusterName(settings.getOrNull(CLUSTER_NAME));
-    return settings.isReplicationGroup()
-        ? info.withGroup(
-            new NodeInfo.GroupMember(
-                settings.get(CLUSTER_WITNESS),
-                settings.get(SENTINEL_PORT),
-                settings.get(REPLICA_ANNOUNCED)))
-        : info;
+    NodeInfo.GroupMember member =
+        new NodeInfo.GroupMember(
+            settings.get(CLUSTER_WITNESS),
+            settings.get(SENTINEL_PORT),
+            settings.get(REPLICA_ANNOUNCED));
+    return new NodeInfo(
+        host(),
+        Tls.peersUseTlsPort(settings) ? tlsPort : plainPort,
+        plainPort,
+        tlsPort,
+        portOr(CLUSTER_ANNOUNCE_BUS_PORT, settings, busPort(settings)),
+        settings.get(CLUSTER_ANNOUNCE_HOSTNAME),
+        settings.get(CLUSTER_ZONE),
+        settings.get(CLUSTER_WEIGHT),
+        settings.get(CLUSTER_REPLICA_NO_FAILOVER) ? 0 : settings.get(REPLICA_PRIORITY),
+        ClusterVersions.OF_THIS_BUILD,
+        settings.isReplicationGroup() ? member : null,
+        settings.getOrNull(CLUSTER_NAME));
   }
 
   /** Returns the port on which this node's cluster bus listens. */

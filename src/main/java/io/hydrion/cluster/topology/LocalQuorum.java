@@ -72,12 +72,6 @@ public final class LocalQuorum implements MetadataQuorum {
         : service.answer(question).orTimeout(timeoutMillis, TimeUnit.MILLISECONDS);
   }
 
-  /** Does nothing, because all nodes of an in-process cluster already know each other. */
-  @Override
-  public CompletableFuture<Void> meet(String host, int port, int busPort) {
-    return CompletableFuture.completedFuture(null);
-  }
-
   @Override
   public void onChange(Consumer<Topology> listener) {
     listeners.add(listener);
@@ -116,27 +110,12 @@ public final class LocalQuorum implements MetadataQuorum {
     return health;
   }
 
-  /** Returns no connections, because in-process nodes call each other directly. */
-  @Override
-  public List<Link> links() {
-    return List.of();
-  }
-
   /** Only returns the nodes' offsets, because an in-process quorum cannot lose its majority. */
   @Override
   public Map<String, Long> recover() {
     return topology.nodes().stream()
         .filter(node -> !node.hasFailed())
         .collect(Collectors.toMap(Node::id, node -> offset(node.id())));
-  }
-
-  /** Does nothing, because every in-process node joins when it starts. */
-  @Override
-  public void planReturn(boolean returns) {}
-
-  @Override
-  public CompletableFuture<Void> released() {
-    return CompletableFuture.completedFuture(null);
   }
 
   /** Only changes the node's ID, because an in-process node has no other cluster to go to. */

@@ -8,7 +8,8 @@ import java.util.function.Consumer;
 
 /**
  * Totally orders the topology changes from all nodes, holds the topology, and carries messages from
- * node to node. Thread-safe.
+ * node to node. The default methods suit nodes within one process, which need no votes.
+ * Thread-safe.
  */
 public interface MetadataQuorum extends AutoCloseable {
   /** The newest topology that this node knows. */
@@ -40,11 +41,13 @@ public interface MetadataQuorum extends AutoCloseable {
   /**
    * Unites this node's cluster with that of the node at an address (CLUSTER MEET).
    *
-   * @param busPort the port for other nodes
+   * @param address its cluster bus, as {@code host:port}
    * @return completed when they are united, or when that takes more than a few seconds; fails with
    *     {@link ChangeRefusedException} if the nodes that would join have data
    */
-  CompletableFuture<Void> meet(String host, int port, int busPort);
+  default CompletableFuture<Void> meet(String address) {
+    return CompletableFuture.completedFuture(null);
+  }
 
   /** Fetches another node's topology. The future completes with that topology or a newer one. */
   CompletableFuture<Topology> learn(String node);
@@ -129,7 +132,9 @@ public interface MetadataQuorum extends AutoCloseable {
    */
   record Link(String node, boolean isOutgoing, long createdMillis, long unsentBytes) {}
 
-  List<Link> links();
+  default List<Link> links() {
+    return List.of();
+  }
 
   /** The cluster's health as the leader last reported it, about a second ago. */
   ClusterHealth health();
@@ -144,13 +149,15 @@ public interface MetadataQuorum extends AutoCloseable {
   Map<String, Long> recover() throws IOException;
 
   /** Sets whether this node, which is about to leave the cluster, rejoins at its next start. */
-  void planReturn(boolean returns) throws IOException;
+  default void planReturn(boolean returns) throws IOException {}
 
   /**
    * Returns a future that completes when this node has been removed and the cluster no longer needs
    * its vote.
    */
-  CompletableFuture<Void> released();
+  default CompletableFuture<Void> released() {
+    return CompletableFuture.completedFuture(null);
+  }
 
   /**
    * Forgets the cluster and starts over. Blocks.

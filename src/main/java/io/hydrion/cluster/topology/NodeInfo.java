@@ -50,8 +50,6 @@ public record NodeInfo(
    */
   private static final int ID_PREFIX = 8;
 
-  private static final int DEFAULT_PRIORITY = 100;
-
   /**
    * Sanitizes the host names, which CLUSTER NODES and redirects show verbatim. If only {@code port}
    * is given, it is taken as the plaintext port.
@@ -65,89 +63,28 @@ public record NodeInfo(
     }
   }
 
-  /** Creates the details of a node that supports this build's cluster versions. */
-  public NodeInfo(
-      String host,
-      int port,
-      int plainPort,
-      int tlsPort,
-      int busPort,
-      String hostname,
-      String zone,
-      int weight,
-      int priority) {
-    this(
-        host,
-        port,
-        plainPort,
-        tlsPort,
-        busPort,
-        hostname,
-        zone,
-        weight,
-        priority,
-        ClusterVersions.OF_THIS_BUILD,
-        null,
-        null);
-  }
-
-  /** Creates the details of a node without TLS that is eligible for automatic failover. */
-  public NodeInfo(String host, int port, int busPort, String hostname, String zone, int weight) {
-    this(host, port, port, 0, busPort, hostname, zone, weight, DEFAULT_PRIORITY);
-  }
-
   public NodeInfo withBusPort(int value) {
-    return new NodeInfo(
-        host,
-        port,
-        plainPort,
-        tlsPort,
-        value,
-        hostname,
-        zone,
-        weight,
-        priority,
-        versions,
-        group,
-        clusterName);
+    return with(value, weight);
   }
 
   public NodeInfo withWeight(int value) {
+    return with(busPort, value);
+  }
+
+  private NodeInfo with(int bus, int share) {
     return new NodeInfo(
         host,
         port,
         plainPort,
         tlsPort,
-        busPort,
+        bus,
         hostname,
         zone,
-        value,
+        share,
         priority,
         versions,
         group,
         clusterName);
-  }
-
-  public NodeInfo withGroup(GroupMember value) {
-    return new NodeInfo(
-        host,
-        port,
-        plainPort,
-        tlsPort,
-        busPort,
-        hostname,
-        zone,
-        weight,
-        priority,
-        versions,
-        value,
-        clusterName);
-  }
-
-  public NodeInfo withClusterName(@Nullable String value) {
-    return new NodeInfo(
-        host, port, plainPort, tlsPort, busPort, hostname, zone, weight, priority, versions, group,
-        value);
   }
 
   /** Returns these details with an empty host and no ports, which nobody can connect to. */

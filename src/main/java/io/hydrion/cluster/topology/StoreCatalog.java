@@ -113,7 +113,7 @@ public final class StoreCatalog {
    * Returns a topology change that sets the given store entries. It is refused if the stores have
    * changed since this revision.
    */
-  public TopologyChange change(Map<String, String> entries, String nextRevision) {
+  public TopologyChange.Share change(Map<String, String> entries, String nextRevision) {
     Map<String, String> values = new HashMap<>(entries);
     values.put(REVISION, nextRevision);
     return new TopologyChange.Share(values, Map.of(REVISION, revision));

@@ -21,7 +21,7 @@ public final class Topology {
   /** The topology with no nodes and no assigned slots. */
   public static final Topology EMPTY =
       new Topology(
-          0, Map.of(), Map.of(), new BitSet(), Map.of(), List.of(), null, Map.of(), Map.of());
+          new Parts(0, List.of(), Map.of(), new BitSet(), Map.of(), null, null, null, null));
 
   /** The key under which the {@link #shared} map stores the cluster {@link #version}. */
   private static final String VERSION = "version";
@@ -71,26 +71,40 @@ public final class Topology {
   /** The named stores, parsed lazily from the shared map. */
   private volatile @Nullable StoreCatalog stores;
 
-  private Topology(
+  /**
+   * What a topology consists of, as nodes exchange and store it.
+   *
+   * @param slots by the id of their primary
+   * @param moves see {@link #splitSlots}
+   */
+  public record Parts(
       long epoch,
-      Map<String, Node> nodes,
+      List<Node> nodes,
       Map<String, BitSet> slots,
       BitSet pinned,
-      Map<Integer, String> splitSlots,
-      List<String> left,
+      Map<Integer, String> moves,
+      @Nullable List<String> left,
       @Nullable String file,
-      Map<String, UnownedSlots> copies,
-      Map<String, String> shared) {
-    this.epoch = epoch;
-    this.nodes = Collections.unmodifiableMap(nodes);
-    this.slots = copy(slots);
-    this.slots.forEach(this::index);
-    this.pinned = pinned;
-    this.splitSlots = Collections.unmodifiableMap(splitSlots);
-    this.left = left;
-    this.file = file;
-    this.copies = Map.copyOf(copies);
-    this.shared = Map.copyOf(shared);
+      @Nullable Map<String, UnownedSlots> copies,
+      @Nullable Map<String, String> shared) {}
+
+  public Topology(Parts parts) {
+    Map<String, Node> byId = new TreeMap<>();
+    parts.nodes.forEach(node -> byId.put(node.id(), node));
+    epoch = parts.epoch;
+    nodes = Collections.unmodifiableMap(byId);
+    slots = copy(parts.slots);
+    slots.forEach(this::index);
+    pinned = (BitSet) parts.pinned.clone();
+    splitSlots = Collections.unmodifiableMap(new TreeMap<>(parts.moves));
+    left = parts.left == null ? List.of() : List.copyOf(parts.left);
+    file = parts.file;
+    copies = parts.copies == null ? Map.of() : Map.copyOf(parts.copies);
+    shared = parts.shared == null ? Map.of() : Map.copyOf(parts.shared);
+  }
+
+  public Parts parts() {
+    return new Draft(this).parts(epoch);
   }
 
   private static Map<String, BitSet> copy(Map<String, BitSet> slots) {
@@ -105,43 +119,7 @@ public final class Topology {
   }
 
   private void index(String id, BitSet own) {
-    for (int first = own.nextSetBit(0); first >= 0; ) {
-      int end = own.nextClearBit(first);
-      Arrays.fill(owners, first, end, id);
-      first = own.nextSetBit(end);
-    }
-  }
-
-  /**
-   * Restores a topology, such as one read from a file.
-   *
-   * @param slots by the id of their primary
-   * @param splitSlots see {@link #splitSlots}
-   * @param left see {@link #left}
-   * @param file see {@link #file}
-   */
-  public static Topology of(
-      long epoch,
-      Collection<Node> nodes,
-      Map<String, BitSet> slots,
-      BitSet pinned,
-      Map<Integer, String> splitSlots,
-      List<String> left,
-      @Nullable String file,
-      Map<String, UnownedSlots> copies,
-      Map<String, String> shared) {
-    Map<String, Node> byId = new TreeMap<>();
-    nodes.forEach(node -> byId.put(node.id(), node));
-    return new Topology(
-        epoch,
-        byId,
-        slots,
-        (BitSet) pinned.clone(),
-        new TreeMap<>(splitSlots),
-        List.copyOf(left),
-        file,
-        copies,
-        shared);
+    Slots.ranges(own).forEach(range -> Arrays.fill(owners, range.first(), range.last() + 1, id));
   }
 
   /** The topology's epoch, which increases with each change. */
@@ -240,11 +218,7 @@ public final class Topology {
     return file;
   }
 
-  /** For each primary's ID, the slots that it does not own but may hold keys in. */
-  public Map<String, UnownedSlots> copies() {
-    return copies;
-  }
-
+  /** The slots that a primary does not own but may hold keys in. */
   public UnownedSlots copies(String id) {
     return copies.getOrDefault(id, UnownedSlots.NONE);
   }
@@ -288,17 +262,17 @@ public final class Topology {
    * one was copied.
    */
   public Topology underName(@Nullable String clusterName) {
-    Map<String, Node> own = new TreeMap<>(nodes);
-    own.replaceAll(
+    Draft own = new Draft(this);
+    own.nodes.replaceAll(
         (id, node) ->
             Objects.equals(node.info().clusterName(), clusterName) ? node : node.withoutAddress());
-    return own.equals(nodes)
-        ? this
-        : new Topology(epoch, own, slots, pinned, splitSlots, left, file, copies, shared);
+    return own.nodes.equals(nodes) ? this : new Topology(own.parts(epoch));
   }
 
   Topology withoutShared() {
-    return new Topology(epoch, nodes, slots, pinned, splitSlots, left, file, copies, Map.of());
+    Draft bare = new Draft(this);
+    bare.shared.clear();
+    return new Topology(bare.parts(epoch));
   }
 
   /** Whether a node has become a primary since a recovery, and no replica has caught up yet. */
@@ -347,8 +321,13 @@ public final class Topology {
     return moved;
   }
 
-  public BitSet pinned() {
-    return (BitSet) pinned.clone();
+  /** The slots whose owner has not failed. */
+  public BitSet liveSlots() {
+    BitSet live = new BitSet();
+    slotOwners().stream()
+        .filter(node -> !node.hasFailed())
+        .forEach(node -> live.or(slots(node.id())));
+    return live;
   }
 
   public List<Node> replicas(String id) {
@@ -357,9 +336,7 @@ public final class Topology {
 
   /** The primaries that own at least one slot, including failed ones. */
   public List<Node> slotOwners() {
-    return nodes().stream()
-        .filter(node -> node.isPrimary() && !slots(node.id()).isEmpty())
-        .toList();
+    return nodes().stream().filter(node -> node.isPrimary() && hasSlots(node.id())).toList();
   }
 
   /**
@@ -499,24 +476,19 @@ public final class Topology {
           }
         }
       }
-      return new Topology(
-          epoch, nodes, owned, pinned, splitSlots, List.copyOf(left), file, copies, shared);
+      return new Topology(parts(epoch));
+    }
+
+    Parts parts(long at) {
+      return new Parts(
+          at, List.copyOf(nodes.values()), owned, pinned, splitSlots, left, file, copies, shared);
     }
 
     private Topology restore(Topology base) throws ChangeRefusedException {
       if (before.epoch > 0) {
         throw new ChangeRefusedException("ERR The cluster has a topology already");
       }
-      return new Topology(
-          base.epoch + RECOVERY_EPOCHS,
-          base.nodes,
-          base.slots,
-          base.pinned,
-          base.splitSlots,
-          base.left,
-          base.file,
-          base.copies,
-          base.shared);
+      return new Topology(new Draft(base).parts(base.epoch + RECOVERY_EPOCHS));
     }
 
     private UnownedSlots copies(String id) {
@@ -602,8 +574,9 @@ public final class Topology {
       return owned.computeIfAbsent(id, any -> new BitSet());
     }
 
-    private boolean hasSlots(Node node) {
-      return !slotsOf(node.id()).isEmpty();
+    private boolean hasSlotsOrReplicas(Node node) {
+      return !slotsOf(node.id()).isEmpty()
+          || nodes.values().stream().anyMatch(other -> node.id().equals(other.primary()));
     }
 
     private void raiseVersion(int version) {
@@ -630,8 +603,7 @@ public final class Topology {
     }
 
     private void forget(Node node) throws ChangeRefusedException {
-      boolean hasReplicas = nodes.values().stream().anyMatch(n -> node.id().equals(n.primary()));
-      if (hasReplicas || hasSlots(node)) {
+      if (hasSlotsOrReplicas(node)) {
         throw new ChangeRefusedException("ERR Node " + node.id() + " has slots or replicas");
       }
       nodes.remove(node.id());
@@ -680,9 +652,7 @@ public final class Topology {
         splitSlots.remove(change.slot());
       } else {
         splitSlots.put(change.slot(), knownPrimary(change.to()).id());
-        BitSet slot = new BitSet();
-        slot.set(change.slot());
-        copies.computeIfPresent(change.to(), (id, old) -> old.without(slot));
+        copies.computeIfPresent(change.to(), (id, old) -> old.without(Slots.only(change.slot())));
       }
     }
 
@@ -708,8 +678,7 @@ public final class Topology {
         if (knownPrimary(primary).id().equals(node.id())) {
           throw new ChangeRefusedException("ERR Can't replicate myself");
         }
-        boolean hasReplicas = nodes.values().stream().anyMatch(n -> node.id().equals(n.primary()));
-        if (hasReplicas || hasSlots(node)) {
+        if (hasSlotsOrReplicas(node)) {
           throw new ChangeRefusedException(
               "ERR To set a master the node must be empty and without assigned slots.");
         }
@@ -736,19 +705,14 @@ public final class Topology {
      * and would show outdated keys once it has a slot.
      */
     private void markForeignStale(String id) {
-      BitSet foreign = new BitSet();
-      before.slotOwners().stream()
-          .filter(owner -> !owner.hasFailed())
-          .forEach(owner -> foreign.or(before.slots(owner.id())));
+      BitSet foreign = before.liveSlots();
       if (!foreign.isEmpty()) {
         copies.put(id, copies(id).withStale(foreign));
       }
     }
 
     private void markAllStale(String id) {
-      BitSet all = new BitSet();
-      all.set(0, Slots.COUNT);
-      copies.put(id, UnownedSlots.NONE.withStale(all));
+      copies.put(id, UnownedSlots.NONE.withStale(Slots.all()));
     }
 
     private void cede(String primary, Node replica, long offset) throws ChangeRefusedException {

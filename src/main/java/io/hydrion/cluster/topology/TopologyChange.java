@@ -10,42 +10,22 @@ import org.jspecify.annotations.Nullable;
 
 /** A change of the {@link Topology}, proposed by any node and applied by all in the same order. */
 public sealed interface TopologyChange {
-  /** Describes the topology change in a sentence, for the server log. */
+  /** Describes a change that the leader has decided on in a sentence, for the server log. */
   default String describe() {
     return switch (this) {
       case Join c -> "Node " + c.id + " has joined, or has new details";
-      case Rejoin c -> "Node " + c.id + " has joined again";
-      case Forget c -> "Node " + c.id + " has been removed";
-      case Withdraw c -> "Node " + c.id + " has withdrawn " + count(c.slots);
       case Prune c -> "Node " + c.id + " has been forgotten: it is gone, and not needed";
       case Upgrade c -> "The cluster has version " + c.version;
       case LeaseLength c -> "The timeout of all nodes is " + c.millis + " ms";
       case LongerLeasesExpired c -> "No lease is longer than " + c.millis + " ms any more";
       case Reassign c -> role(c.id, c.primary);
       case Replicate c -> role(c.id, c.primary);
-      case Assign c ->
-          (c.to == null ? "No node" : "Node " + c.to) + " now serves " + count(c.slots);
-      case Split c -> "Slot " + c.slot + (c.to == null ? " is whole" : " has keys on " + c.to);
-      case CommitMigration c ->
-          "Node " + c.from + " has migrated " + count(c.slots) + " to " + c.to;
       case Promote c -> "Replica " + c.id + " has been promoted" + (c.isForced ? " by force" : "");
       case Recover c -> "Unclean recovery: " + c.loss;
-      case SwitchOver c ->
-          "Primary " + c.primary + " has switched over to its replica " + c.replica;
-      case ClearLosses c -> "An operator has cleared the warnings about lost writes";
-      case Configure c -> "The cluster file has been replaced";
-      case Receive c -> "Node " + c.id + " is importing " + count(c.slots);
-      case Abandon c -> "Node " + c.id + " has stopped importing " + count(c.slots);
-      case Share c -> "The shared settings have changed";
       case Place c -> "The slots belong to " + String.join(", ", c.slots.keySet());
-      case Restore c -> "The cluster continues from topology " + c.base.epoch();
       case Failed c -> "Node " + c.id + (c.hasFailed ? " has failed" : " is back");
-      case InSync c -> "Primary " + c.primary + " has " + c.replicas.size() + " replicas in sync";
+      default -> toString();
     };
-  }
-
-  private static String count(BitSet slots) {
-    return slots.cardinality() == 1 ? "1 slot" : slots.cardinality() + " slots";
   }
 
   private static String role(String id, @Nullable String primary) {

@@ -33,14 +33,9 @@ public final class TopologyView {
             .filter(Node::isInSync)
             .map(Node::id)
             .collect(Collectors.toUnmodifiableSet());
-    int covered = 0;
-    int others = 0;
-    for (Node node : topology.nodes()) {
-      int count = topology.slots(node.id()).cardinality();
-      covered += node.hasFailed() ? 0 : count;
-      others += node.id().equals(id) ? 0 : count;
-    }
-    hasAllSlots = others == 0 && topology.splitSlots().isEmpty();
+    int covered = topology.liveSlots().cardinality();
+    hasAllSlots =
+        topology.slotOwners().stream().allMatch(this::isSelf) && topology.splitSlots().isEmpty();
     isUp =
         (self != null || hasLeft)
             && covered > 0

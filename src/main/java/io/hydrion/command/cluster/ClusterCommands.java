@@ -10,6 +10,7 @@ import static java.util.Objects.requireNonNull;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.cluster.migration.Switchover;
+import io.hydrion.cluster.topology.Announcement;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
@@ -57,7 +58,6 @@ public final class ClusterCommands {
   private static final int CALL_BYTES_MAX = 4096;
 
   private static final int PORT_MAX = 65_535;
-  private static final int BUS_PORT_DISTANCE = 10_000;
 
   private final Replication replication;
   private final Supplier<@Nullable Cluster> currentCluster;
@@ -650,7 +650,7 @@ public final class ClusterCommands {
     Topology topology = cluster.view().topology();
     Node self = cluster.view().self();
     if (topology.node(id) == null) {
-      if (cluster.membership().hasForgotten(id)) {
+      if (topology.left().contains(id)) {
         out.ok(); // already forgotten: tools send CLUSTER FORGET to every node
       } else {
         out.error("ERR Unknown node " + request.textUpToNul(2));
@@ -671,7 +671,7 @@ public final class ClusterCommands {
       throw new CommandError("ERR Invalid bus port specified: " + request.textUpToNul(4));
     }
     long port = request.longAt(3);
-    long busPort = request.argc() > 4 ? request.longAt(4) : port + BUS_PORT_DISTANCE;
+    long busPort = request.argc() > 4 ? request.longAt(4) : port + Announcement.BUS_PORT_DISTANCE;
     String host = request.text(2);
     if (port < 1 || port > PORT_MAX || busPort < 1 || busPort > PORT_MAX || !isAddress(host)) {
       throw new CommandError(
@@ -680,7 +680,7 @@ public final class ClusterCommands {
               + ":"
               + request.textUpToNul(3));
     }
-    Offload.replyOk(request, out, () -> cluster.membership().meet(host, (int) port, (int) busPort));
+    Offload.replyOk(request, out, () -> cluster.membership().meet(host + ':' + busPort));
   }
 
   /** Whether a text is an IP address, not a name. */

@@ -19,7 +19,6 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.hydrion.util.text.ConfigText;
 import java.util.ArrayList;
-import java.util.BitSet;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -174,24 +173,8 @@ final class ClusterReport {
         .append(" 0 0 ")
         .append(primary == null ? node.configEpoch() : primary.configEpoch())
         .append(node.hasFailed() ? " disconnected" : " connected");
-    for (int[] range : ranges(topology.slots(node.id()))) {
-      line.append(' ').append(range[0]);
-      if (range[1] > range[0]) {
-        line.append('-').append(range[1]);
-      }
-    }
+    Slots.ranges(topology.slots(node.id())).forEach(range -> line.append(' ').append(range));
     return line.toString();
-  }
-
-  /** Splits a set of slots into contiguous ranges, each as its first and last slot. */
-  private static List<int[]> ranges(BitSet slots) {
-    List<int[]> ranges = new ArrayList<>();
-    for (int first = slots.nextSetBit(0); first >= 0; ) {
-      int end = slots.nextClearBit(first);
-      ranges.add(new int[] {first, end - 1});
-      first = slots.nextSetBit(end);
-    }
-    return ranges;
   }
 
   // ---- structured replies
@@ -268,11 +251,11 @@ final class ClusterReport {
     for (Node primary : primaries) {
       out.map(2);
       out.bulk("slots");
-      List<int[]> ranges = ranges(topology.slots(primary.id()));
+      List<Slots.Range> ranges = Slots.ranges(topology.slots(primary.id()));
       out.array(2L * ranges.size());
-      for (int[] range : ranges) {
-        out.integer(range[0]);
-        out.integer(range[1]);
+      for (Slots.Range range : ranges) {
+        out.integer(range.first());
+        out.integer(range.last());
       }
       List<Node> nodes = new ArrayList<>(List.of(primary));
       nodes.addAll(topology.replicas(primary.id()));

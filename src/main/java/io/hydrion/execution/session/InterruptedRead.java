@@ -1,46 +1,52 @@
 package io.hydrion.execution.session;
 
 import io.hydrion.memory.OwnedBytes;
+import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
-import java.util.Base64;
+import java.util.Arrays;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A blocked read that another node has forwarded, and may send again after an error. The error
- * carries the command with arguments such as XREAD's {@code $} resolved, because resolving them a
- * second time would skip what has been added meanwhile.
+ * The reply to a blocked read that another node has forwarded, and may send again: an array of the
+ * error and the command. Arguments such as XREAD's {@code $} are resolved in it, because resolving
+ * them a second time would skip what has been added meanwhile. No reply of a blocking command
+ * itself is an array that begins with an error.
  *
- * @param error the error as a client would get it
+ * @param error the reply as a client would get it
  * @param command the resolved command, in RESP
  */
-public record InterruptedRead(String error, OwnedBytes command) {
-  private static final String SEPARATOR = " RESUME ";
+public record InterruptedRead(OwnedBytes error, OwnedBytes command) {
+  /** The cluster version from which on all nodes understand this reply. */
+  public static final int VERSION = 2;
 
-  /** Returns the text of the error that ends a client's wait. */
-  public static String errorFor(BlockedClient waiter, String error) {
-    if (waiter.session.peer() != Session.Peer.NODE
-        || !waiter.command.command().has(CommandFlags.READONLY)
-        || !mayBeResent(error)) {
-      return error;
+  private static final byte[] START = {'*', '2', '\r', '\n', '-'};
+
+  /** Writes the reply that ends a wait with an error, which is that error for most clients. */
+  public static void write(BlockedClient waiter, String error, int clusterVersion, RespWriter out) {
+    if (clusterVersion >= VERSION
+        && waiter.session.peer() == Session.Peer.NODE
+        && waiter.command.command().has(CommandFlags.READONLY)
+        && Stream.of("MOVED ", "CLUSTERDOWN ", "UNBLOCKED ").anyMatch(error::startsWith)) {
+      out.array(2);
+      out.error(error);
+      waiter.command.writeTo(out);
+    } else {
+      out.error(error);
     }
-    RespWriter command = new RespWriter();
-    waiter.command.writeTo(command);
-    return error + SEPARATOR + Base64.getEncoder().encodeToString(command.toBytes());
   }
 
-  /** Parses a text of {@link #errorFor}, and returns null if it has no command. */
-  public static @Nullable InterruptedRead parse(String text) {
-    int at = mayBeResent(text) ? text.lastIndexOf(SEPARATOR) : -1;
-    if (at < 0) {
+  /** Parses the reply to a blocking command, and returns null if it is another one. */
+  public static @Nullable InterruptedRead parse(OwnedBytes reply) {
+    byte[] a = reply.array();
+    if (!Arrays.equals(a, 0, Math.min(reply.length(), START.length), START, 0, START.length)) {
       return null;
     }
-    byte[] command = Base64.getDecoder().decode(text.substring(at + SEPARATOR.length()));
-    return new InterruptedRead(text.substring(0, at), OwnedBytes.wrap(command));
-  }
-
-  private static boolean mayBeResent(String error) {
-    return Stream.of("MOVED ", "CLUSTERDOWN ", "UNBLOCKED ").anyMatch(error::startsWith);
+    int error = START.length - 1;
+    int command = Replies.end(a, error, reply.length());
+    return new InterruptedRead(
+        OwnedBytes.wrap(Arrays.copyOfRange(a, error, command)),
+        OwnedBytes.wrap(Arrays.copyOfRange(a, command, reply.length())));
   }
 }

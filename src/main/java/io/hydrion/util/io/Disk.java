@@ -4,6 +4,7 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Objects;
 
 /**
  * File access, behind an interface so that tests can simulate failures and power cuts. Thread-safe;
@@ -84,6 +85,31 @@ public interface Disk {
    */
   default Disk onFileSystem() {
     return new FileDisk();
+  }
+
+  /** Replaces a small file atomically and durably, by way of a temporary one on the same disk. */
+  default void replace(Path file, Path temporary, byte[] content) throws IOException {
+    delete(temporary);
+    try (Output out = create(temporary)) {
+      out.write(content, 0, content.length);
+      out.sync();
+    }
+    rename(temporary, file);
+    syncDirectory(Objects.requireNonNull(file.getParent()));
+  }
+
+  /** An output that passes its bytes on, and so can neither sync them nor take them back. */
+  interface Pipe extends Output {
+    @Override
+    default void sync() {}
+
+    @Override
+    default void truncate(long size) {
+      throw new UnsupportedOperationException();
+    }
+
+    @Override
+    default void close() throws IOException {}
   }
 
   /** A file that is written sequentially. */

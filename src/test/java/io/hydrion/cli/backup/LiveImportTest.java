@@ -404,6 +404,22 @@ class LiveImportTest extends Deployments {
   }
 
   @Test
+  void functionsThatASourceClusterChangesMeanwhile_areCopied() throws Exception {
+    int source = cluster(2).getFirst().port();
+    loadLibrary(source);
+    Hydrion target = server();
+    Running running = follow(deployment(source), target);
+    try (Jedis client = new Jedis("127.0.0.1", source, 60_000)) {
+      client.functionFlush();
+      client.functionLoad(
+          "#!lua name=later\nredis.register_function('g', function() return 2 end)");
+    }
+    running.finish();
+    assertThat(call(target, "FCALL g 0")).isEqualTo("2");
+    assertThat(call(target, "FUNCTION LIST")).containsOnlyOnce("library_name");
+  }
+
+  @Test
   void slotsOfTheSourceThatMove_endIt() throws Exception {
     List<Hydrion> source = cluster(2);
     call(source.getFirst(), "SET a 1");

@@ -8,7 +8,6 @@ import io.hydrion.cluster.controller.Heartbeat;
 import io.hydrion.cluster.gossip.NodeIdentity;
 import io.hydrion.cluster.raft.Voter;
 import io.hydrion.cluster.topology.Node;
-import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
@@ -16,6 +15,7 @@ import io.hydrion.config.Settings;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.Nightly;
+import io.hydrion.testing.TestNodes;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.time.Clock;
@@ -79,7 +79,7 @@ class ClusterAgentTest {
     ClusterAgent[] self = new ClusterAgent[1];
     ClusterAgent node =
         new ClusterAgent(
-            new NodeInfo("127.0.0.1", (int) ports.getAndIncrement(), 0, "", "", 1),
+            TestNodes.info("127.0.0.1", (int) ports.getAndIncrement(), 0, "", "", 1),
             0,
             own,
             isLocal -> "s3cret",
@@ -192,7 +192,7 @@ class ClusterAgentTest {
   }
 
   private static void meet(ClusterAgent from, ClusterAgent to) {
-    from.meetings().meet("127.0.0.1", 1, to.port());
+    from.meetings.meet("127.0.0.1:" + to.port());
   }
 
   private List<ClusterAgent> startPair(String name, int slot) throws IOException {
@@ -260,7 +260,7 @@ class ClusterAgentTest {
       nodes.removeLast().close();
     }
     await().atMost(AWAIT_TIMEOUT).until(() -> survivor.health().voters().isEmpty());
-    survivor.recover();
+    survivor.recovery.recover();
     String successor = clusterOf("survivor");
     assertThat(successor).isNotEqualTo(old);
     String leader = "127.0.0.1:" + survivor.port();
@@ -274,8 +274,8 @@ class ClusterAgentTest {
         .until(() -> names.stream().allMatch(name -> clusterOf(name).equals(successor)));
     nodes
         .get(1)
-        .meetings()
-        .meet("127.0.0.1", 1, nodes.get(2).port())
+        .meetings
+        .meet("127.0.0.1:" + nodes.get(2).port())
         .exceptionally(slow -> null)
         .join();
 

@@ -13,6 +13,7 @@ import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.config.Config;
 import io.hydrion.testing.FuzzedServer;
+import io.hydrion.testing.TestNodes;
 import io.hydrion.util.Bytes;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -57,7 +58,7 @@ class BusFuzzTest {
 
   private static final String SECRET = "secret";
   private static final String OTHER = "b".repeat(40);
-  private static final NodeInfo INFO = new NodeInfo("127.0.0.1", 1, 2, "", "east", 1);
+  private static final NodeInfo INFO = TestNodes.info("127.0.0.1", 1, 2, "", "east", 1);
   private static FuzzedServer server;
 
   @BeforeAll

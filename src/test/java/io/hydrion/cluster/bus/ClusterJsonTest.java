@@ -8,6 +8,7 @@ import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.testing.Integration;
+import io.hydrion.testing.TestNodes;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.List;
@@ -19,7 +20,7 @@ import org.junit.jupiter.params.provider.FieldSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class ClusterJsonTest {
-  private static final NodeInfo INFO = new NodeInfo("10.0.0.1", 6379, 16379, "a.b", "east", 100);
+  private static final NodeInfo INFO = TestNodes.info("10.0.0.1", 6379, 16379, "a.b", "east", 100);
 
   static final List<TopologyChange> CHANGES =
       List.of(

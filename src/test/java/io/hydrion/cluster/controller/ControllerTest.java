@@ -4,10 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.cluster.topology.ClusterHealth;
+import io.hydrion.cluster.topology.ClusterVersions;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.testing.TestNodes;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -89,7 +91,7 @@ class ControllerTest {
               .map(Node::id)
               .filter(following::contains)
               .collect(Collectors.toSet());
-      NodeInfo info = infos.getOrDefault(id, new NodeInfo(id, 1, 2, "", "", 1));
+      NodeInfo info = infos.getOrDefault(id, TestNodes.info(id, 1, 2, "", "", 1));
       Data its = data.getOrDefault(id, new Data(100, true));
       boolean isRestarted = restarted.contains(id);
       Heartbeat heartbeat =
@@ -138,6 +140,11 @@ class ControllerTest {
     return topology.nodes().stream().filter(Node::isPrimary).count();
   }
 
+  private static NodeInfo info(String host, String zone, int priority) {
+    return new NodeInfo(
+        host, 1, 1, 0, 2, "", zone, 1, priority, ClusterVersions.OF_THIS_BUILD, null, null);
+  }
+
   @Test
   void joiningNodes_becomePrimariesAsSoonAsThereAreReplicasForThem() throws Exception {
     start(0, 6);
@@ -158,7 +165,7 @@ class ControllerTest {
   @ValueSource(strings = {"aabbcc", "abcabc", "abccba", "cbaabc", "aaabbb", "aabbccdd", "aaabbc"})
   void withoutZones_primariesAndTheirReplicasAreOnDifferentHosts(String hosts) throws Exception {
     for (int i = 0; i < hosts.length(); i++) {
-      infos.put("node" + i, new NodeInfo(hosts.substring(i, i + 1), 1 + i, 100 + i, "", "", 1));
+      infos.put("node" + i, TestNodes.info(hosts.substring(i, i + 1), 1 + i, 100 + i, "", "", 1));
     }
     start(0, hosts.length());
     run(10);
@@ -173,7 +180,7 @@ class ControllerTest {
   @Test
   void shardOnOneHost_isAProblem_ifTheClusterHasOthers() throws Exception {
     for (int i = 0; i < 4; i++) {
-      infos.put("node" + i, new NodeInfo(i < 3 ? "a" : "b", 1 + i, 100 + i, "", "", 1));
+      infos.put("node" + i, TestNodes.info(i < 3 ? "a" : "b", 1 + i, 100 + i, "", "", 1));
     }
     start(0, 2);
     run(10);
@@ -223,7 +230,7 @@ class ControllerTest {
     run(5);
     assertThat(topology.node(replica)).isNull();
     topology =
-        topology.with(new TopologyChange.Join(replica, new NodeInfo(replica, 1, 2, "", "", 1)));
+        topology.with(new TopologyChange.Join(replica, TestNodes.info(replica, 1, 2, "", "", 1)));
     run(5);
     assertThat(topology.node(replica)).isNotNull();
   }
@@ -375,7 +382,7 @@ class ControllerTest {
     assertThat(topology.node(old.id())).isNull();
 
     alive.add(old.id());
-    infos.put(old.id(), new NodeInfo("elsewhere", 1, 2, "", "", 1));
+    infos.put(old.id(), TestNodes.info("elsewhere", 1, 2, "", "", 1));
     run(1);
     assertThat(topology.node(old.id())).isNotNull();
   }
@@ -699,7 +706,7 @@ class ControllerTest {
     run(5);
     wipe(topology.owner(0));
     // In this test, every node reports that it has data.
-    infos.put("new", new NodeInfo("node0", 1, 1, 0, 2, "", "", 1, 0));
+    infos.put("new", info("node0", "", 0));
     run(15);
     assertThat(topology.node("node0")).isNotNull();
   }
@@ -709,7 +716,7 @@ class ControllerTest {
     controller.setRules(rules(1, true, true));
     Node replica = startPair();
     Node primary = topology.owner(0);
-    infos.put(replica.id(), new NodeInfo(replica.id(), 1, 1, 0, 2, "", "", 1, 0));
+    infos.put(replica.id(), info(replica.id(), "", 0));
     alive.remove(primary.id());
     run(10);
     assertThat(topology.hasSlots(primary.id())).isTrue();
@@ -842,7 +849,7 @@ class ControllerTest {
   void copyOfANode_getsNoLease_untilTheOriginalHasBeenSilentForOne() throws Exception {
     start(0, 1);
     run(5);
-    NodeInfo elsewhere = new NodeInfo("elsewhere", 1, 2, "", "", 1);
+    NodeInfo elsewhere = TestNodes.info("elsewhere", 1, 2, "", "", 1);
     Heartbeat copy =
         new Heartbeat(
             "node0",
@@ -944,7 +951,7 @@ class ControllerTest {
   }
 
   private void describe(String id, String zone, int priority) {
-    infos.put(id, new NodeInfo(id, 1, 1, 0, 2, "", zone, 1, priority));
+    infos.put(id, info(id, zone, priority));
   }
 
   private void killAll() throws Exception {
@@ -1247,7 +1254,7 @@ class ControllerTest {
   void growingCluster_keepsEachShardInTwoZones() throws Exception {
     for (int i = 0; i < 4; i++) {
       String id = "node" + i;
-      infos.put(id, new NodeInfo(id, 1, 2, "", i < 2 ? "east" : "west", 1));
+      infos.put(id, TestNodes.info(id, 1, 2, "", i < 2 ? "east" : "west", 1));
     }
     start(0, 3);
     run(10);
@@ -1262,7 +1269,7 @@ class ControllerTest {
     controller.setRules(rules(0, true, true));
     start(0, 2);
     run(5);
-    infos.put("node1", new NodeInfo("node1", 1, 2, "", "", 0));
+    infos.put("node1", TestNodes.info("node1", 1, 2, "", "", 0));
     topology = topology.with(new TopologyChange.Assign(topology.slots("node1"), "node0", false));
     run(10);
     assertThat(topology.replicas("node0")).isEmpty();

@@ -3,10 +3,10 @@ package io.hydrion.cluster.controller;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.cluster.topology.Node;
-import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.testing.Integration;
+import io.hydrion.testing.TestNodes;
 import io.hydrion.util.Slots;
 import java.util.BitSet;
 import java.util.Collection;
@@ -23,7 +23,7 @@ class PlacementTest {
   }
 
   private void join(String id, String zone, int weight) throws Exception {
-    apply(new TopologyChange.Join(id, new NodeInfo(id, 1, 2, "", zone, weight)));
+    apply(new TopologyChange.Join(id, TestNodes.info(id, 1, 2, "", zone, weight)));
   }
 
   private Map<String, BitSet> placed() {
@@ -180,7 +180,7 @@ class PlacementTest {
       }
       thirds =
           thirds
-              .with(new TopologyChange.Join(id, new NodeInfo(id, 1, 2, "", "", 1)))
+              .with(new TopologyChange.Join(id, TestNodes.info(id, 1, 2, "", "", 1)))
               .with(new TopologyChange.Assign(slots, id, false));
     }
 

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
 import io.hydrion.cluster.topology.NodeInfo;
+import io.hydrion.testing.TestNodes;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -67,7 +68,7 @@ public final class GossipSimulation {
 
   private static MemberMetadata card(int number) {
     String host = "10.0." + number / 250 + "." + (1 + number % 250);
-    NodeInfo info = new NodeInfo(host, 6379, 16379, "", "", 1);
+    NodeInfo info = TestNodes.info(host, 6379, 16379, "", "", 1);
     return new MemberMetadata(
         "%040x".formatted(number), info, new UUID(0, 0).toString(), false, false, false);
   }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.testing.Integration;
+import io.hydrion.testing.TestNodes;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -23,7 +24,7 @@ class GossipTest {
   /** Gossip does not start on a machine whose name has no address. */
   @Test
   void update_withoutAStart_sendsNothing() {
-    NodeInfo info = new NodeInfo("127.0.0.1", 6379, 16379, "", "", 1);
+    NodeInfo info = TestNodes.info("127.0.0.1", 6379, 16379, "", "", 1);
     List<String> receivers = new ArrayList<>();
     Gossip gossip =
         new Gossip(

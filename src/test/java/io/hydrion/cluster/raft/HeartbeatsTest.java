@@ -14,6 +14,7 @@ import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.SimulatedDisk;
+import io.hydrion.testing.TestNodes;
 import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -61,7 +62,7 @@ class HeartbeatsTest {
           asked.incrementAndGet();
           return CompletableFuture.completedFuture(rumor);
         });
-    NodeInfo info = new NodeInfo("127.0.0.1", 1, own.port(), "", "", 1);
+    NodeInfo info = TestNodes.info("127.0.0.1", 1, own.port(), "", "", 1);
     Heartbeat report =
         new Heartbeat(
             "new", info, 0, false, 0, Set.of(), Set.of(), false, true, false, true, false, false,

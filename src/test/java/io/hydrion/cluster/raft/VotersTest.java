@@ -18,6 +18,7 @@ import io.hydrion.testing.ForgetfulDisk;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.NeedsPosix;
 import io.hydrion.testing.TestKeys;
+import io.hydrion.testing.TestNodes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.time.Clock;
@@ -117,7 +118,7 @@ class VotersTest {
     first.start(CLUSTER.toString(), Voter.Start.FOUND);
     Voter leader = requireNonNull(first.voter());
     await().atMost(AWAIT_TIMEOUT).until(leader::isLeader);
-    first.remoteVoters(leader).begin("b").join();
+    first.ask(leader, "b", true).join();
     leader.setVoters(Set.of("a", "b")).join();
     return leader;
   }
@@ -210,22 +211,14 @@ class VotersTest {
     first.start(CLUSTER.toString(), Voter.Start.FOUND);
     Voter voter = requireNonNull(first.voter());
     await().atMost(AWAIT_TIMEOUT).until(voter::isLeader);
-    first.remoteVoters(voter).begin("b").join();
+    first.ask(voter, "b", true).join();
     voter.setVoters(Set.of("a", "b")).join();
     Controller.Rules rules =
         new Controller.Rules(AWAIT_TIMEOUT.toNanos(), 0, false, false, true, true, nodes -> true);
-    NodeInfo info = new NodeInfo("127.0.0.1", 1, 2, "", "", 1);
+    NodeInfo info = TestNodes.info("127.0.0.1", 1, 2, "", "", 1);
     try (SerialExecutor loop = new SerialExecutor("loop")) {
       Leader leader =
-          new Leader(
-              "a",
-              voter,
-              () -> Topology.EMPTY,
-              () -> rules,
-              () -> 1000,
-              first.remoteVoters(voter),
-              clock,
-              loop);
+          new Leader("a", voter, () -> Topology.EMPTY, () -> rules, () -> 1000, first, clock, loop);
 
       // Start the join and stop the leader in a single task, so that the leader cannot learn the
       // join's outcome in between.
@@ -258,7 +251,7 @@ class VotersTest {
     Voter leader = requireNonNull(first.voter());
     await().atMost(AWAIT_TIMEOUT).until(leader::isLeader);
     long epoch = leader.propose(share("early", "kept")).join().epoch();
-    first.remoteVoters(leader).begin("b").join();
+    first.ask(leader, "b", true).join();
     leader.setVoters(Set.of("a", "b")).join();
 
     Path obstacle = obstruct("b", "raft-meta.tmp");
@@ -276,7 +269,7 @@ class VotersTest {
     // The voter has failed to restart. A late request to become a voter must not discard its Raft
     // log.
     assertThat(second.problem()).contains("raft-meta.tmp");
-    assertThatThrownBy(() -> first.remoteVoters(leader).begin("b").join())
+    assertThatThrownBy(() -> first.ask(leader, "b", true).join())
         .isInstanceOf(CompletionException.class);
     assertThat(holding("b", "kept")).isNotEmpty();
 
@@ -293,7 +286,7 @@ class VotersTest {
     Voter leader = requireNonNull(first.voter());
     await().atMost(AWAIT_TIMEOUT).until(leader::isLeader);
     long epoch = leader.propose(share("early", "kept")).join().epoch();
-    first.remoteVoters(leader).begin("b").join();
+    first.ask(leader, "b", true).join();
     leader.setVoters(Set.of("a", "b")).join();
     leader.propose(share("late", "kept")).join();
     second.close();
@@ -449,8 +442,8 @@ class VotersTest {
     for (int i = 0; i < 1100; i++) {
       leader.propose(share("early", "hidden" + i + "x".repeat(2000))).join();
     }
-    first.remoteVoters(leader).begin("b").join();
-    first.remoteVoters(leader).begin("c").join();
+    first.ask(leader, "b", true).join();
+    first.ask(leader, "c", true).join();
     leader.setVoters(Set.of("a", "b", "c")).join();
     leader.propose(share("late", "hidden")).join();
     await()
@@ -513,7 +506,7 @@ class VotersTest {
     Voter leader = requireNonNull(first.voter());
     await().atMost(AWAIT_TIMEOUT).until(leader::isLeader);
     long term = leader.term();
-    first.remoteVoters(leader).begin("b").join();
+    first.ask(leader, "b", true).join();
     leader.setVoters(Set.of("a", "b")).join();
 
     buses.get("a").reachOnly(address -> false);

@@ -400,7 +400,7 @@ public final class EventCommands {
   }
 
   private void scavenge(Request request, RespWriter out) {
-    calls.reply(request, store -> store.scavenge().join(), EventCommands::report);
+    calls.reply(request, events::scavenge, EventCommands::report);
   }
 
   private static void report(RespWriter out, ScavengeReport report) {

@@ -6,6 +6,7 @@ import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyView;
+import io.hydrion.durability.Quarantine;
 import io.hydrion.module.event.AppendException;
 import io.hydrion.module.event.AppendException.Reason;
 import io.hydrion.module.event.segment.DiskHealth;
@@ -20,6 +21,7 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -145,6 +147,11 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
         : Objects.requireNonNull(migrations.get()).askStreams(node, question, ANSWER_MILLIS);
   }
 
+  @Override
+  public void dropMovedStreams() {
+    Objects.requireNonNull(migrations.get()).leftovers().dropMovedStreams();
+  }
+
   // ---- slot migration
 
   @Override
@@ -177,7 +184,7 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
   }
 
   @Override
-  public Export export(BitSet slots, Sink to) throws IOException {
+  public Export export(BitSet slots, Sink to, BooleanSupplier isAborted) throws IOException {
     long[] next = {firstPosition(slots)};
     return () -> next[0] = scan(next[0], slots, to::accept);
   }
@@ -230,8 +237,17 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
   }
 
   @Override
-  public void writeTo(RdbFileWriter file, BitSet slots) throws IOException {
-    scan(0, slots, records -> file.writeAuxField(RdbFileWriter.EVENTS_FIELD, records));
+  public void quarantine(BitSet slots, Quarantine to, BooleanSupplier isAborted)
+      throws IOException {
+    BitSet found = occupied(slots);
+    if (!found.isEmpty()) {
+      to.save(
+          "leftover-events",
+          new BitSet(),
+          file ->
+              scan(0, found, records -> file.writeAuxField(RdbFileWriter.EVENTS_FIELD, records)),
+          isAborted);
+    }
   }
 
   /** Receives batches of event records. */

@@ -10,6 +10,7 @@ import io.hydrion.config.Settings;
 import io.hydrion.module.ModuleContext;
 import io.hydrion.module.event.AppendException;
 import io.hydrion.module.event.Event;
+import io.hydrion.module.event.ScavengeReport;
 import io.hydrion.module.event.SyncPolicy;
 import io.hydrion.module.event.segment.DiskHealth;
 import io.hydrion.module.event.segment.EventSegments;
@@ -208,6 +209,15 @@ public final class EventService implements AutoCloseable {
       return "IOERR events are damaged; see the log";
     }
     return isWritable() ? null : "IOERR events can't be written; see the log";
+  }
+
+  /** Scavenges the store, including the streams that have moved to other nodes. Blocks. */
+  public ScavengeReport scavenge(EventStore store) {
+    StorePeers others = peers;
+    if (others != null) {
+      others.dropMovedStreams();
+    }
+    return store.scavenge().join();
   }
 
   /** Sets the store's peers. Call before it is opened. */

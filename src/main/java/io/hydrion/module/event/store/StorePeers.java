@@ -20,6 +20,9 @@ public interface StorePeers {
     return false;
   }
 
+  /** Drops the copies of streams that have moved to other stores, if that is safe now. Blocks. */
+  default void dropMovedStreams() {}
+
   /** A number that changes when streams change owners. */
   long layout();
 
