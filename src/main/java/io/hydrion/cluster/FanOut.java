@@ -243,7 +243,6 @@ public final class FanOut {
    * @param argc the command's argument count, excluding the fan-out marker
    */
   public record Part(Cluster cluster, long epoch, BitSet slots, int argc) {
-
     public boolean contains(int slot) {
       return slots.get(slot);
     }

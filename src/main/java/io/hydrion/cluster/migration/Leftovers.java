@@ -39,7 +39,7 @@ public final class Leftovers {
 
   private BitSet leftover(BitSet slots) {
     BitSet found = new BitSet();
-    slots.stream().filter(slot -> isLeftover(slot)).forEach(found::set);
+    slots.stream().filter(this::isLeftover).forEach(found::set);
     return found;
   }
 
@@ -48,7 +48,6 @@ public final class Leftovers {
    * may be the only copy, and stays while the owner has failed or nothing can be quarantined.
    */
   private boolean isLeftover(int slot) {
-
     TopologyView view = cluster.view();
     Topology topology = view.topology();
     Node owner = topology.owner(slot);
@@ -74,7 +73,6 @@ public final class Leftovers {
    *     to a quarantine file
    */
   void abandon(BitSet slots, boolean areCopies) {
-
     Topology before = cluster.view().topology();
     // The events stay hidden if their owner has failed, since it may have lost them.
     BitSet imported = before.liveSlots();
@@ -124,7 +122,7 @@ public final class Leftovers {
   /** Drops one kind of contents of slots, for as long as they are leftovers. */
   void drop(SlotContents contents, BitSet slots) throws IOException {
     if (!slots.isEmpty()) {
-      contents.drop(slots, slot -> isLeftover(slot));
+      contents.drop(slots, this::isLeftover);
     }
   }
 }
