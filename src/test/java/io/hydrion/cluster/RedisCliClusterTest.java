@@ -79,8 +79,8 @@ class RedisCliClusterTest extends RealNodes {
   /** As with Redis, the nodes of an unfinished cluster need a reset before the next attempt. */
   private void create(String... addresses) throws Exception {
     String create = "create " + String.join(" ", addresses);
-    for (String step : List.of("cluster|addslots", "cluster|meet")) {
-      stopAt(step, servers.getLast(), create);
+    for (Hydrion unmet : servers.subList(1, 3)) {
+      stopAt("cluster|meet", unmet, create);
       servers.forEach(node -> assertThat(call(node, "CLUSTER RESET")).isEqualTo("OK"));
     }
     succeed(create);
@@ -176,10 +176,10 @@ class RedisCliClusterTest extends RealNodes {
 
   /** Interrupts the tool at an exact step, by having a node refuse that command. */
   private void stopAt(String command, Hydrion node, String arguments) throws Exception {
-    assertThat(call(node, "ACL SETUSER default -" + command)).isEqualTo("OK");
-    launch(arguments).waitFor();
+    servers.forEach(each -> call(each, "ACL SETUSER tool on nopass ~* +@all"));
+    assertThat(call(node, "ACL SETUSER tool -" + command)).isEqualTo("OK");
+    launch(arguments + " --user tool --pass any").waitFor();
     assertThat(directory.resolve("output")).content().contains("NOPERM", command);
-    assertThat(call(node, "ACL SETUSER default +" + command)).isEqualTo("OK");
   }
 
   private static int assigned(Hydrion node) {
