@@ -147,6 +147,7 @@ class RedisCliClusterTest extends RealNodes {
     assertThat(succeed("fix " + at)).contains("All 16384 slots covered");
     assertThat(call(added, "CLUSTER RESET")).isEqualTo("OK");
     assertThat(call(added, "FUNCTION FLUSH")).isEqualTo("OK");
+    awaitReply(added, "FUNCTION LIST", "[]"); // LOADING until its first lease
     succeed(add);
     servers.forEach(node -> awaitReply(node, "CLUSTER INFO", "cluster_known_nodes:4", ":ok"));
     succeed(delete);
