@@ -9,7 +9,7 @@ import java.util.concurrent.CompletableFuture;
  * while. The reader must get that write, or an error.
  */
 final class BlockedReadModel implements Workload.Model {
-  private static final long MOVE_MILLIS_MAX = 5000;
+  private static final long MOVE_MILLIS_MAX = 3000;
   private static final long REPLY_MILLIS_MAX = 60_000;
 
   /** A blocking read and the write that ends it, with {@code KEY} for the key. */
@@ -43,11 +43,15 @@ final class BlockedReadModel implements Workload.Model {
 
   @Override
   public void step() {
-    check();
+    readAndWrite(MOVE_MILLIS_MAX);
   }
 
   @Override
   public boolean check() {
+    return readAndWrite(0);
+  }
+
+  private boolean readAndWrite(long moveMillisMax) {
     SimulatedNode proxy = client.anyNode();
     if (proxy == null) {
       return false;
@@ -61,14 +65,14 @@ final class BlockedReadModel implements Workload.Model {
         && !cluster.await(() -> cluster.nodeOf(cluster.owner(slot)).hasWaiter(key), 2000)) {
       return false;
     }
-    cluster.awaitNewOwner(slot, MOVE_MILLIS_MAX);
+    cluster.awaitNewOwner(slot, moveMillisMax);
     String[] write = type.write.replace("KEY", key).split(" ");
     if (Client.valid(client.callDirectly(cluster.nodeOf(cluster.owner(slot)), write), write)
         == null) {
       return false;
     }
     require(
-        cluster.await(() -> reply.isDone() || !process.isAlive(), REPLY_MILLIS_MAX),
+        cluster.awaitReply(reply, process, REPLY_MILLIS_MAX),
         () -> "The reader of " + key + " at " + proxy + " misses a write");
     String got = Client.known(reply.getNow(null));
     require(got == null || got.contains("\r\nawaited\r\n"), () -> key + " has given " + got);

@@ -77,8 +77,7 @@ final class Client {
 
   /** Waits for a node's reply; returns null if the node dies or takes too long. */
   @Nullable String await(SimulatedNode node, CompletableFuture<String> reply) {
-    SimulatedProcess process = node.process();
-    cluster.await(() -> reply.isDone() || !process.isAlive(), REPLY_MILLIS_MAX);
+    cluster.awaitReply(reply, node.process(), REPLY_MILLIS_MAX);
     return reply.getNow(null);
   }
 }

@@ -32,8 +32,8 @@ final class ExpiryModel implements Workload.Model {
   public void step() {
     Key key =
         new Key(
-            Workload.anyTag(random) + "expiring" + sent++,
-            clocks().getMax() + random.nextLong(30_000));
+            Workload.tag(Workload.anyTag(random)) + "expiring" + sent++,
+            clocks().getMax() + random.nextLong(8000));
     if (client.callValid("SET", key.name, "v", "PXAT", "" + key.expiryMillis) != null) {
       keys.add(key);
     }

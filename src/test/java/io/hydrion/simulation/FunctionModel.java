@@ -26,7 +26,7 @@ final class FunctionModel implements Workload.Model {
 
   @Override
   public void step() {
-    if (random.nextInt(20) > 0) {
+    if (random.nextInt(8) > 0) {
       check();
     } else if (random.nextBoolean()) {
       change(DELETED, "FUNCTION", "FLUSH");

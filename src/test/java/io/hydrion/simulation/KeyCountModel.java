@@ -5,7 +5,7 @@ import static io.hydrion.simulation.SimulatedCluster.require;
 /** Fills a database once, and then checks that DBSIZE and KEYS always find each key once. */
 final class KeyCountModel implements Workload.Model {
   private static final int DATABASE = 1;
-  private static final int KEYS = 200;
+  private static final int KEYS = 80;
 
   private final Client client;
 
@@ -13,8 +13,8 @@ final class KeyCountModel implements Workload.Model {
   KeyCountModel(Client client) {
     this.client = client;
     for (int i = 0; i < KEYS; i++) {
-      String key = (i % 2 == 0 ? Workload.tag(i / 2) : "") + "counted" + i;
-      String reply = client.callProxy(DATABASE, "SET", key, "v".repeat(5000));
+      String key = (i % 2 == 0 ? Workload.tag(0) : "") + "counted" + i;
+      String reply = client.callProxy(DATABASE, "SET", key, "v".repeat(i % 2 == 0 ? 6000 : 1));
       require("+OK\r\n".equals(reply), () -> "A healthy cluster replies " + reply);
     }
   }

@@ -19,13 +19,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -69,6 +70,7 @@ final class SimulatedCluster {
   private final List<SimulatedNode> retired = new ArrayList<>();
 
   private final Map<String, Host> network = new HashMap<>();
+  private final Map<String, SimulatedNode> nodesByIp = new HashMap<>();
 
   /**
    * Whether every second write goes to a named store. A second, non-persistent store then exists
@@ -112,6 +114,7 @@ final class SimulatedCluster {
   SimulatedNode addHost() {
     Host host = new Host("10.0.0." + (network.size() + 1), operator.timeline, network);
     nodes.add(new SimulatedNode(host, operator.timeline, config(host), hasLog));
+    nodesByIp.put(host.ip, nodes.getLast());
     return nodes.getLast();
   }
 
@@ -156,7 +159,7 @@ final class SimulatedCluster {
   }
 
   void sleep(long millis) {
-    await(() -> false, millis);
+    operator.await(() -> false, Long.MAX_VALUE, millis * MILLI);
   }
 
   boolean await(BooleanSupplier condition, long millisMax) {
@@ -168,9 +171,17 @@ final class SimulatedCluster {
     return operator.await(condition, MILLI / 10, millisMax * MILLI);
   }
 
+  /** Waits until a reply has come or its sender has died, and returns false on timeout. */
+  boolean awaitReply(CompletableFuture<String> reply, SimulatedProcess sender, long millisMax) {
+    Thread thread = Thread.currentThread();
+    var _ = reply.thenRun(() -> LockSupport.unpark(thread));
+    return operator.await(
+        () -> reply.isDone() || !sender.isAlive(), 200 * MILLI, millisMax * MILLI);
+  }
+
   /** Like {@link #await}, for a condition that is expensive to check. */
   boolean awaitSlowly(BooleanSupplier condition, long millisMax) {
-    return operator.await(condition, 500 * MILLI, millisMax * MILLI);
+    return operator.await(condition, 250 * MILLI, millisMax * MILLI);
   }
 
   static void require(boolean condition, Supplier<String> violation) {
@@ -186,8 +197,8 @@ final class SimulatedCluster {
     for (SimulatedNode node : nodes) {
       Cluster cluster = node.cluster();
       if (cluster != null
-          && !cluster.quorum().topology().slots().isEmpty()
-          && cluster.quorum().topology().epoch() > newest.epoch()) {
+          && cluster.quorum().topology().epoch() > newest.epoch()
+          && !cluster.quorum().topology().slots().isEmpty()) {
         newest = cluster.quorum().topology();
       }
     }
@@ -199,10 +210,7 @@ final class SimulatedCluster {
   }
 
   SimulatedNode nodeAt(String ip) {
-    return Stream.concat(nodes.stream(), retired.stream())
-        .filter(node -> node.host.ip.equals(ip))
-        .findAny()
-        .orElseThrow();
+    return requireNonNull(nodesByIp.get(ip), ip);
   }
 
   Node owner(int slot) {
@@ -213,7 +221,7 @@ final class SimulatedCluster {
   void awaitNewOwner(int slot, long millisMax) {
     Node old = owner(slot);
     BooleanSupplier hasChanged = () -> !owner(slot).id().equals(old.id());
-    if (await(() -> hasChanged.getAsBoolean() || nodeOf(old).export() != null, millisMax)) {
+    if (await(() -> hasChanged.getAsBoolean() || nodeOf(old).exports(slot), millisMax)) {
       awaitClosely(hasChanged, 200);
     }
   }

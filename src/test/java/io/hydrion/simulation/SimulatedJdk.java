@@ -76,6 +76,12 @@ public final class SimulatedJdk {
     return new ScheduledThreadPoolExecutor(size, current()::newThread);
   }
 
+  /** The JDK's own executor has a cleaner, which would keep a killed server in memory for good. */
+  @Replaces(Executors.class)
+  public static ExecutorService newSingleThreadExecutor(ThreadFactory threads) {
+    return Executors.newFixedThreadPool(1, threads);
+  }
+
   /** Does nothing, so idle pool threads never time out in the simulation. */
   @Replaces(ThreadPoolExecutor.class)
   public static void allowCoreThreadTimeOut(ThreadPoolExecutor executor, boolean value) {}

@@ -168,15 +168,25 @@ final class SimulatedNode {
   }
 
   CompletableFuture<String> call(int database, String... command) {
-    return call(database, true, command);
+    return call(anyLoop(), database, true, command);
   }
 
   /** Sends a command as a client of the proxy port. */
   CompletableFuture<String> callProxy(int database, String... command) {
-    return call(database, false, command);
+    return call(anyLoop(), database, false, command);
   }
 
-  private CompletableFuture<String> call(int database, boolean isDirect, String[] command) {
+  /** Sends a command to the event loop that does not serve the replicas, which may be blocked. */
+  CompletableFuture<String> callBesideReplicas(String... command) {
+    return call(1 - SimulatedSockets.REPLICAS_LOOP, 0, true, command);
+  }
+
+  private int anyLoop() {
+    return timeline.random.nextInt(2);
+  }
+
+  private CompletableFuture<String> call(
+      int loop, int database, boolean isDirect, String[] command) {
     CompletableFuture<String> reply = new CompletableFuture<>();
     RespWriter request = new RespWriter();
     request.array(command.length);
@@ -184,8 +194,7 @@ final class SimulatedNode {
     process()
         .spawn(
             () -> {
-              LocalConnection client =
-                  process().sockets.accept(timeline.random.nextInt(2), pushed -> {});
+              LocalConnection client = process().sockets.accept(loop, pushed -> {});
               if (client != null) {
                 client.session().cluster().setDirect(isDirect);
                 client.session().selectDatabase(database);
@@ -208,6 +217,11 @@ final class SimulatedNode {
   /** Returns the move of slots away from this node, or null. */
   @Nullable SlotExport export() {
     return server == null ? null : EngineParts.migrations(server.engine()).export();
+  }
+
+  boolean exports(int slot) {
+    SlotExport export = export();
+    return export != null && export.slots().get(slot);
   }
 
   /** Whether a client is blocked on a key of database 0. */

@@ -63,6 +63,7 @@ public final class Simulation extends AbstractAppender {
   private final Timeline timeline;
   private final List<String> log = new ArrayList<>();
   private String summary = "";
+  private List<SimulatedNode> nodes = List.of();
 
   private Simulation(Scenario scenario, long seed) {
     super("simulation", null, null, false, Property.EMPTY_ARRAY);
@@ -73,30 +74,41 @@ public final class Simulation extends AbstractAppender {
 
   /**
    * Runs the {@link Scenario} that the first argument names, once for each seed that follows, and
-   * prints the server log of any run that fails.
+   * prints the server log of any run that fails. Throws the first failure after the last run.
    */
   public static void main(String[] arguments) {
     Logger root = (Logger) LogManager.getRootLogger();
     Configurator.setRootLevel(Level.INFO);
     List.copyOf(root.getAppenders().values()).forEach(root::removeAppender);
     Map<String, Long> covered = new TreeMap<>();
+    Scenario scenario = Scenario.valueOf(arguments[0]);
+    AssertionError firstFailure = null;
     for (String seed : List.of(arguments).subList(1, arguments.length)) {
-      Simulation simulation = new Simulation(Scenario.valueOf(arguments[0]), Long.parseLong(seed));
+      Simulation simulation = new Simulation(scenario, Long.parseLong(seed));
       simulation.start();
       root.addAppender(simulation);
       Throwable failure = simulation.run();
       root.removeAppender(simulation);
-      if (failure != null) {
+      if (failure == null) {
+        System.out.println("seed " + seed + ": " + simulation.summary);
+      } else {
         simulation.log.forEach(System.out::println);
-        throw new AssertionError("seed " + seed + ": " + failure.getMessage(), failure);
+        System.out.println("seed " + seed + " FAILS: " + failure);
+        if (firstFailure == null) {
+          firstFailure = new AssertionError("seed " + seed + ": " + failure.getMessage(), failure);
+        } else {
+          firstFailure.addSuppressed(failure);
+        }
       }
-      System.out.println("seed " + seed + ": " + simulation.summary);
-      for (String text : MILESTONES) {
+      for (String text : scenario == Scenario.RESHARDING ? Resharding.MILESTONES : MILESTONES) {
         covered.merge(
             text, simulation.log.stream().filter(line -> line.contains(text)).count(), Long::sum);
       }
     }
     System.out.println("covered: " + covered);
+    if (firstFailure != null) {
+      throw firstFailure;
+    }
   }
 
   private @Nullable Throwable run() {
@@ -109,6 +121,7 @@ public final class Simulation extends AbstractAppender {
       return timeline.run(RUN_NANOS_MAX);
     } finally {
       Thread.setDefaultUncaughtExceptionHandler(null);
+      nodes.stream().filter(SimulatedNode::isAlive).forEach(SimulatedNode::kill);
       deleteEventStores();
     }
   }
@@ -138,14 +151,14 @@ public final class Simulation extends AbstractAppender {
     log.add(summary);
     SimulatedCluster cluster =
         new SimulatedCluster(operator, size, isGroup, hasLog, waitsForReplicas);
+    nodes = cluster.nodes;
     summary +=
         switch (scenario) {
           case SEEDS -> new Formation(cluster, operator).fromSeeds();
           case MEET -> new Formation(cluster, operator).byMeeting();
           case LIFE_CYCLE -> runLifeCycle(cluster, operator);
-          case RESHARDING -> new Resharding(cluster, operator).run();
+          case RESHARDING -> new Resharding(cluster, operator).run(seed);
         };
-    cluster.nodes.forEach(SimulatedNode::kill);
     timeline.end(null);
   }
 

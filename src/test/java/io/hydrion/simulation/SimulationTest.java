@@ -52,13 +52,17 @@ class SimulationTest {
   @Test
   @NightlyRandom
   void resharding_keepsAllRepliesRight() throws Exception {
-    // A JVM does not get all memory of killed nodes back, so it has room for only a few such runs.
-    int runsPerJvm = 4;
-    for (int run = 0; run < runCount; run += runsPerJvm) {
-      List<String> lines = simulate(Scenario.RESHARDING, TestSeed.get() + run, runsPerJvm);
-      lines.forEach(System.out::println);
-      assertThat(lines.getLast()).containsPattern("slots belong to node=[1-9]");
-    }
+    long first = TestSeed.get();
+    int runs = 5 * runCount;
+
+    List<String> lines = simulate(Scenario.RESHARDING, first, runs);
+
+    lines.forEach(System.out::println);
+    // Few kills hit CLEANING, which takes almost no simulated time.
+    assertThat(lines.getLast()).startsWith("covered: ").doesNotContainPattern("(?<!CLEANING)=0\\b");
+    assertThat(lines)
+        .as("the last run, repeated alone")
+        .contains(simulate(Scenario.RESHARDING, first + runs - 1, 1).getFirst());
   }
 
   @Test

@@ -1,6 +1,5 @@
 package io.hydrion.simulation;
 
-import java.util.Comparator;
 import java.util.PriorityQueue;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
@@ -14,7 +13,7 @@ final class Timeline {
   static final long MILLI = 1_000_000;
 
   /** A cancellable task that is scheduled at a simulated time. */
-  static final class Event {
+  static final class Event implements Comparable<Event> {
     private final long nanos;
     private final long number;
     private @Nullable Runnable task;
@@ -28,13 +27,17 @@ final class Timeline {
     void cancel() {
       task = null;
     }
+
+    @Override
+    public int compareTo(Event other) {
+      return nanos != other.nanos
+          ? Long.compare(nanos, other.nanos)
+          : Long.compare(number, other.number);
+    }
   }
 
   final Random random;
-  private final PriorityQueue<Event> events =
-      new PriorityQueue<>(
-          Comparator.<Event>comparingLong(event -> event.nanos)
-              .thenComparingLong(event -> event.number));
+  private final PriorityQueue<Event> events = new PriorityQueue<>();
   private final Thread carrier = Thread.currentThread();
   private final CompletableFuture<@Nullable Throwable> outcome = new CompletableFuture<>();
   private long nanos;

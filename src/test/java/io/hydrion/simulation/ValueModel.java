@@ -3,11 +3,15 @@ package io.hydrion.simulation;
 import static io.hydrion.simulation.SimulatedCluster.require;
 
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,7 +25,11 @@ final class ValueModel implements Workload.Model {
 
   private static final Pattern ELEMENT = Pattern.compile("(?<![0-9])70[0-9]{5}(?![0-9])");
 
-  /** The commands for a type of value, with {@code KEY} and {@code #} for key and element. */
+  /**
+   * The commands for a type of value, with {@code KEY} and {@code #} for key and element. A read
+   * with {@code ALL} asks for each element, and gets a count for each. {@code GRID} stands for
+   * enough quantiles to hit each element.
+   */
   enum Type {
     STRING("APPEND KEY #,", "GET KEY", null),
     LIST("RPUSH KEY #", "LRANGE KEY 0 -1", "LREM KEY 0 #"),
@@ -34,13 +42,34 @@ final class ValueModel implements Workload.Model {
     TIME_SERIES("TS.ADD KEY # 1", "TS.RANGE KEY - +", null),
     VECTOR_SET("VADD KEY VALUES 2 1 # #", "VRANDMEMBER KEY 100000", "VREM KEY #"),
     SCRIPT("EVAL return(redis.call('RPUSH',KEYS[1],#)) 1 KEY", "LRANGE KEY 0 -1", null),
-    EVENTS("EVENT.APPEND KEY #", "EVENT.READ KEY COUNT 10000", null);
+    EVENTS("EVENT.APPEND KEY #", "EVENT.READ KEY COUNT 10000", null),
+    ARRAY("ARINSERT KEY #", "ARSCAN KEY 0 10000", null),
+    TABLE(
+        "TABLE.INSERT KEY ROWS 1 #",
+        "TABLE.QUERY_RO 1 KEY",
+        null,
+        "TABLE.CREATE KEY SCHEMA 1 n I64"),
+    BLOOM("BF.ADD KEY #", "BF.MEXISTS KEY ALL", null, "BF.RESERVE KEY 0.000000001 1000"),
+    CUCKOO("CF.ADD KEY #", "CF.MEXISTS KEY ALL", null),
+    COUNT_MIN("CMS.INCRBY KEY # 1", "CMS.QUERY KEY ALL", null, "CMS.INITBYDIM KEY 2000 8"),
+    TOP_K("TOPK.ADD KEY #", "TOPK.LIST KEY", null, "TOPK.RESERVE KEY 1000 2000 8 0.9"),
+    T_DIGEST(
+        "TDIGEST.ADD KEY #",
+        "TDIGEST.QUANTILE KEY GRID",
+        null,
+        "TDIGEST.CREATE KEY COMPRESSION 1000");
 
     private final String add;
     private final String read;
     private final @Nullable String remove;
+    private final @Nullable String create;
 
     Type(String add, String read, @Nullable String remove) {
+      this(add, read, remove, null);
+    }
+
+    Type(String add, String read, @Nullable String remove, @Nullable String create) {
+      this.create = create;
       this.add = add;
       this.read = read;
       this.remove = remove;
@@ -68,6 +97,9 @@ final class ValueModel implements Workload.Model {
     this.random = random;
     this.type = type;
     key = tag + type;
+    if (type.create != null) {
+      require(call(type.create, 0) != null, () -> "A healthy cluster does not create " + key);
+    }
   }
 
   private @Nullable String call(String template, int element) {
@@ -105,16 +137,15 @@ final class ValueModel implements Workload.Model {
     if (type == Type.TIME_SERIES && !elements.containsValue(State.PRESENT)) {
       return false; // TS.RANGE fails for a missing key
     }
-    String reply = call(type.read, 0);
+    String reply = call(type.read.replace("ALL", all()).replace("GRID", grid()), 0);
     if (reply == null) {
       return false;
     }
-    List<Integer> found =
-        ELEMENT.matcher(reply).results().map(each -> Integer.valueOf(each.group())).toList();
+    List<Integer> found = elementsIn(reply);
     require(found.stream().distinct().count() == found.size(), () -> key + " repeats: " + found);
     require(elements.keySet().containsAll(found), () -> key + " has foreign elements: " + found);
     elements.replaceAll((element, state) -> observe(element, state, found.contains(element)));
-    if (List.of(Type.STRING, Type.LIST, Type.STREAM, Type.EVENTS).contains(type)) {
+    if (List.of(Type.STRING, Type.LIST, Type.STREAM, Type.EVENTS, Type.ARRAY).contains(type)) {
       require(
           found.stream()
               .filter(acknowledged::contains)
@@ -123,6 +154,38 @@ final class ValueModel implements Workload.Model {
           () -> key + " is out of order: " + found);
     }
     return true;
+  }
+
+  /** Returns the elements that were sent, and at least one. */
+  private String all() {
+    return IntStream.range(FIRST, FIRST + Math.max(1, elements.size()))
+        .mapToObj(Integer::toString)
+        .collect(Collectors.joining(" "));
+  }
+
+  private String grid() {
+    int steps = 2 * elements.size() + 1;
+    return IntStream.rangeClosed(0, steps)
+        .mapToObj(step -> Double.toString((double) step / steps))
+        .collect(Collectors.joining(" "));
+  }
+
+  private List<Integer> elementsIn(String reply) {
+    if (type.read.endsWith("ALL")) {
+      return counted(reply);
+    }
+    Stream<Integer> found = ELEMENT.matcher(reply).results().map(it -> Integer.valueOf(it.group()));
+    return (type.read.endsWith("GRID") ? found.distinct() : found).toList();
+  }
+
+  /** Turns an array of counts into a list that has each element that often. */
+  private static List<Integer> counted(String reply) {
+    List<Integer> found = new ArrayList<>();
+    String[] lines = reply.split("\r\n:?", -1);
+    for (int i = 1; i < lines.length - 1; i++) {
+      found.addAll(Collections.nCopies(Integer.parseInt(lines[i]), FIRST + i - 1));
+    }
+    return found;
   }
 
   private State observe(int element, State state, boolean isFound) {

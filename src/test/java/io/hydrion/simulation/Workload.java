@@ -3,15 +3,18 @@ package io.hydrion.simulation;
 import static io.hydrion.simulation.SimulatedCluster.require;
 
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 
-/** Runs clients with real commands, each in a thread of its own and judged by its {@link Model}. */
+/**
+ * Runs clients with real commands, each in a thread of its own and judged by its {@link Model}. The
+ * seed draws which models take part.
+ */
 final class Workload {
-  /** How many of the {@link History#SLOTS} the clients use, so that most moves concern them all. */
-  static final int TAGS = 2;
-
-  private static final long PAUSE_MILLIS_MAX = 400;
+  private static final int VALUE_TYPES = 5;
+  private static final int BLOCKED_READ_TYPES = 2;
+  private static final long PAUSE_MILLIS_MAX = 300;
   private static final long END_MILLIS_MAX = 120_000;
   private static final int FINAL_ATTEMPTS_MAX = 3;
 
@@ -36,25 +39,38 @@ final class Workload {
     this.operator = operator;
     Random random = operator.random();
     Client client = new Client(cluster, random);
-    for (ValueModel.Type type : ValueModel.Type.values()) {
-      models.add(new ValueModel(client, random, type, anyTag(random)));
+    for (ValueModel.Type type : some(ValueModel.Type.values(), VALUE_TYPES)) {
+      models.add(new ValueModel(client, random, type, tag(anyTag(random))));
     }
-    for (int tag = 0; tag < TAGS; tag++) {
-      for (BlockedReadModel.Type type : BlockedReadModel.Type.values()) {
-        models.add(new BlockedReadModel(cluster, client, type, tag));
-      }
+    // Events move by a path of their own, so each run has some.
+    models.add(new ValueModel(client, random, ValueModel.Type.EVENTS, tag(0) + "always"));
+    for (BlockedReadModel.Type type : some(BlockedReadModel.Type.values(), BLOCKED_READ_TYPES)) {
+      models.add(new BlockedReadModel(cluster, client, type, anyTag(random)));
     }
-    models.add(new ExpiryModel(cluster, client, random));
-    models.add(new FunctionModel(client, random));
-    models.add(new KeyCountModel(client));
+    if (random.nextBoolean()) {
+      models.add(new ExpiryModel(cluster, client, random));
+    }
+    if (random.nextBoolean()) {
+      models.add(new FunctionModel(client, random));
+    }
+    if (random.nextBoolean()) {
+      models.add(new KeyCountModel(client));
+    }
+  }
+
+  private <T> List<T> some(T[] all, int count) {
+    List<T> shuffled = new ArrayList<>(List.of(all));
+    Collections.shuffle(shuffled, operator.random());
+    return shuffled.subList(0, count);
   }
 
   static String tag(int number) {
-    return "{" + number % TAGS + "}";
+    return "{" + number + "}";
   }
 
-  static String anyTag(Random random) {
-    return tag(random.nextInt(TAGS));
+  /** Draws an index of {@link History#SLOTS}: mostly 0, whose slot {@link Resharding} moves. */
+  static int anyTag(Random random) {
+    return random.nextInt(5) == 0 ? 1 : 0;
   }
 
   void start() {
