@@ -107,6 +107,8 @@ public final class EventReplies {
         thrown instanceof CompletionException e && e.getCause() != null ? e.getCause() : thrown;
     if (why instanceof GroupException) {
       return String.valueOf(why.getMessage());
+    } else if (why instanceof AppendException && why.getCause() instanceof NoAnswerException lost) {
+      return "INDOUBT The events may or may not have been written: " + lost.getMessage();
     } else if (why instanceof AppendException refusal) {
       String text = String.valueOf(refusal.getMessage());
       return switch (refusal.reason()) {

@@ -137,6 +137,14 @@ class ClusterFeedTest {
   }
 
   @Test
+  void append_toANodeThatDoesNotAnswer_isInDoubt() {
+    nodes.remove("first");
+    var append = second.store.append("a", TestStore.event("a0", "data"), EventStore.ANY_VERSION);
+    second.done(CompletableFuture.completedFuture(null));
+    assertThat(EventReplies.error(catchThrowable(append::join))).startsWith("INDOUBT");
+  }
+
+  @Test
   void changedCheckpoint_isRefusedOrRead() {
     first.append("a", "a0");
     resume();
