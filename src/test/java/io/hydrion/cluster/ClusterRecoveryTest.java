@@ -8,6 +8,7 @@ import static io.hydrion.cluster.TwoNodes.AWAIT_TIMEOUT;
 import static io.hydrion.cluster.TwoNodes.awaitReply;
 import static io.hydrion.cluster.TwoNodes.call;
 import static io.hydrion.cluster.TwoNodes.id;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -214,6 +215,7 @@ class ClusterRecoveryTest extends RealNodes {
     awaitReply(lost, "CLUSTER ADDSLOTSRANGE 8192 16383", "OK");
     awaitReply(lost, "SET a 1", "OK");
     awaitReply(survivor, "SET b 1", "OK");
+    call(lost, "EVENT.APPEND {a}s only-here");
     assertThat(call(lost, "SAVE")).isEqualTo("OK");
     lost.close();
 
@@ -236,6 +238,13 @@ class ClusterRecoveryTest extends RealNodes {
                   && call(returned, "CLUSTER INFO").contains("cluster_leader:" + id(returned));
             });
     assertThat(returned.store().size()).isOne();
+
+    meet(survivor, returned);
+    await().atMost(AWAIT_TIMEOUT).until(() -> returned.store().size() == 0);
+    try (Stream<Path> files = Files.list(directory.resolve(names.get(0)).resolve("quarantine"))) {
+      assertThat(files)
+          .anySatisfy(file -> assertThat(file).content(ISO_8859_1).contains("only-here"));
+    }
   }
 
   @Test
