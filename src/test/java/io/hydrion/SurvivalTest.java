@@ -174,7 +174,7 @@ class SurvivalTest extends HostilePeersFixture {
             "a large document in many indexes",
             repeat(100, i -> split("FT.CREATE i" + i + " SCHEMA t TAG SORTABLE"))
                 + resp("HSET", "d", "t", "x".repeat(2_000_000)),
-            "at most 32 indexes; give them different prefixes :1 +OK"),
+            "because its key is in many indexes +OK"),
         once(
             "many documents in many indexes, in one command",
             repeat(32, i -> split("FT.CREATE i" + i + " ON JSON SCHEMA $.t AS t TAG SORTABLE"))

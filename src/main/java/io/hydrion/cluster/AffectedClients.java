@@ -139,7 +139,7 @@ final class AffectedClients {
     if (pubSub.size(PubSub.Kind.SHARD_CHANNEL) == 0) {
       return;
     }
-    for (byte[] channel : pubSub.channels(PubSub.Kind.SHARD_CHANNEL, null)) {
+    for (byte[] channel : pubSub.channels(PubSub.Kind.SHARD_CHANNEL)) {
       Node owner = cluster.view().topology().owner(Slots.of(channel, 0, channel.length));
       Node self = cluster.view().self();
       boolean isHere =

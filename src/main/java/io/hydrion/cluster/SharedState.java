@@ -114,6 +114,7 @@ public final class SharedState {
     if (last != null) {
       checkPassword(last);
     }
+    users.setMayBeOutdated(cluster.quorum()::mayHaveOldUsers);
     cluster.quorum().fetchSharedState();
     cluster.quorum().onChange(topology -> adopt());
     adopt();
@@ -133,6 +134,12 @@ public final class SharedState {
       newPassword = hash;
       Thread.startVirtualThread(() -> publishPassword(hash, last));
     }
+  }
+
+  /** Whether a command or a changed configuration has given a cluster its password. */
+  public static boolean hasPassword(Topology topology) {
+    return topology.shared().containsKey(DEFAULT_USER)
+        || topology.shared().containsKey(CONFIGURED_PASSWORD);
   }
 
   private boolean hasNewPassword() {

@@ -100,6 +100,11 @@ public final class KeyWalk {
     return Math.max(firstSlot(), (int) cursor & (Slots.COUNT - 1));
   }
 
+  /** The slot after the last one of which a page has read anything, given the page's cursor. */
+  public int endOfPage(long cursor) {
+    return cursor == 0 ? lastSlot() + 1 : slotOf(cursor) + (cursor >>> BUCKET_SHIFT == 0 ? 0 : 1);
+  }
+
   /** The visitor for the keys of one page of a {@link KeyWalk}. */
   public abstract static class Reader {
     private long work;

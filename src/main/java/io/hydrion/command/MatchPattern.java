@@ -28,6 +28,11 @@ public final class MatchPattern {
     return matchesAll || isMatch(Glob.match(pattern, offset, length, a, off, len, false));
   }
 
+  /** As {@link #matches(ByteBuffer, int, int)}, for a pattern that is used once. */
+  public static boolean matches(byte[] pattern, byte[] text) {
+    return isMatch(Glob.match(pattern, text));
+  }
+
   /** Whether an outcome is a match; throws a {@link CommandError} if that is unknown. */
   public static boolean isMatch(Glob.Outcome outcome) {
     if (outcome == Glob.Outcome.TOO_COSTLY) {

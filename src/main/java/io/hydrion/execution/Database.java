@@ -419,6 +419,7 @@ public final class Database implements AggregateValue.Owner {
    */
   public void storeDraft(Entry to, ValueDraft draft, long expireAt) {
     requireFit(to, draft.partition(), draft.entry());
+    WriteChecks.ofCopy(request, to, draft.partition(), draft.entry());
     boolean isNew = !to.exists();
     signals.countLazyFree(to, settings.get(LAZYFREE_LAZY_SERVER_DEL));
     Entry from = draft.entry();
@@ -465,6 +466,7 @@ public final class Database implements AggregateValue.Owner {
    */
   public void storeCopy(Entry to, int fromDatabase, Entry from) {
     requireFit(to, partition(fromDatabase, from), from);
+    WriteChecks.ofCopy(request, to, partition(fromDatabase, from), from);
     long bytes = partition(fromDatabase, from).bytesOf(from);
     try (Promise promise = keyspace.slabs().promise(from.isLinked() ? bytes : 0)) {
       signals.replaced(to);
@@ -481,6 +483,7 @@ public final class Database implements AggregateValue.Owner {
     if (fromDatabase != index) {
       requireFit(to, partition(fromDatabase, from), from);
     }
+    WriteChecks.ofCopy(request, to, partition(fromDatabase, from), from);
     signals.replaced(to);
     partition(to).copier().storeMoved(to, partition(fromDatabase, from), from);
     stored(to, from.isBlessed());

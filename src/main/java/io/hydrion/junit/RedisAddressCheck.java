@@ -101,7 +101,7 @@ final class RedisAddressCheck {
     return split(value).map(host -> host.contains(":") ? host : host + ":" + port);
   }
 
-  private boolean isOwn(String address) {
+  boolean isOwn(String address) {
     return ownAddresses.contains(address.replace("localhost:", "127.0.0.1:"));
   }
 

@@ -2,10 +2,13 @@ package io.hydrion.junit;
 
 import io.hydrion.Hydrion;
 import io.hydrion.LocalDeployment;
+import java.lang.reflect.Method;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.ParameterContext;
@@ -26,6 +29,7 @@ import org.springframework.test.context.MergedContextConfiguration;
 import org.springframework.test.context.TestContextAnnotationUtils;
 import org.springframework.test.context.junit.jupiter.SpringExtension;
 import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
 
 /**
  * Makes the servers of a {@link HydrionTest} a part of Spring's context. Spring finds this class in
@@ -102,7 +106,8 @@ final class SpringSupport implements ContextCustomizerFactory {
       RedisAddressCheck check = new RedisAddressCheck(new SpringProperties(environment), addresses);
       // This runs after @PropertySource files have been read, and before clients are created.
       context.addBeanFactoryPostProcessor(any -> check.run());
-      beans.addBeanPostProcessor(new BeanCheck(check));
+      beans.addBeanPostProcessor(
+          new BeanCheck(check, !hasList(environment, REDIS + "masterreplica.nodes")));
     }
 
     private LocalDeployment start(DefaultListableBeanFactory beans, boolean needsSentinel) {
@@ -118,8 +123,13 @@ final class SpringSupport implements ContextCustomizerFactory {
     }
   }
 
-  /** Checks the addresses that beans supply, before a client is created from them. */
-  private record BeanCheck(RedisAddressCheck check) implements BeanPostProcessor {
+  /**
+   * Checks the addresses that beans supply, before a client is created from them.
+   *
+   * @param checksFactories false with a static list of replicas, which a factory does not reveal
+   */
+  private record BeanCheck(RedisAddressCheck check, boolean checksFactories)
+      implements BeanPostProcessor {
     @Override
     public Object postProcessBeforeInitialization(Object bean, String name) {
       String type = bean.getClass().getSimpleName();
@@ -129,8 +139,30 @@ final class SpringSupport implements ContextCustomizerFactory {
           && ClassUtils.getAllInterfacesAsSet(bean).stream()
               .anyMatch(it -> it.getSimpleName().endsWith("RedisConnectionDetails"))) {
         check.refuseBean(name);
+      } else if (checksFactories
+          && type.matches("(Lettuce|Jedis)ConnectionFactory")
+          && !addresses(bean).allMatch(check::isOwn)) {
+        check.refuseBean(name);
       }
       return bean;
+    }
+
+    /** The servers that a connection factory of Spring Data Redis is about to connect to. */
+    private static Stream<String> addresses(Object factory) {
+      Object sentinel = get(factory, "getSentinelConfiguration");
+      Object cluster = get(factory, "getClusterConfiguration");
+      Object nodes =
+          sentinel != null
+              ? get(sentinel, "getSentinels")
+              : cluster != null ? get(cluster, "getClusterNodes") : null;
+      return nodes instanceof Collection<?> all
+          ? all.stream().map(node -> get(node, "getHost") + ":" + get(node, "getPort"))
+          : Stream.of(get(factory, "getHostName") + ":" + get(factory, "getPort"));
+    }
+
+    private static @Nullable Object get(Object bean, String getter) {
+      Method method = ClassUtils.getMethodIfAvailable(bean.getClass(), getter);
+      return method == null ? null : ReflectionUtils.invokeMethod(method, bean);
     }
   }
 

@@ -340,7 +340,22 @@ class ClusterEventsTest extends TwoNodes {
     assertThat(call(replica, "EVENT.READALL")).containsOnlyOnce("moved-event");
     assertThat(call(replica, "EVENT.SNAPSHOT LOAD b")).contains("moved-snapshot");
     assertThat(call(replica, "EVENT.APPEND b x ID first")).endsWith(", 0]");
-    assertThat(call(replica, "EVENT.INFO {b}deleted")).contains("events, 0", "next-version, 1");
+    assertThat(call(replica, "EVENT.INFO {b}deleted")).contains("events, 0", "next-version, 0");
+  }
+
+  @Test
+  void purge_erasesTheNameOfADeletedStream_andItsEarlierCopyDoesNotReturn() throws Exception {
+    call(first, "EVENT.APPEND {b}customer-17 secret");
+    move("b", first, second);
+    call(second, "EVENT.DELETE {b}customer-17");
+
+    assertThat(call(second, "DISK.PURGE")).isEqualTo("OK");
+    assertThat(filesWith(second, "customer-17")).isEmpty();
+
+    move("b", second, first);
+    assertThat(call(first, "EVENT.INFO {b}customer-17")).contains("events, 0");
+    assertThat(call(first, "DISK.PURGE")).isEqualTo("OK");
+    assertThat(filesWith(first, "customer-17")).isEmpty();
   }
 
   @Test

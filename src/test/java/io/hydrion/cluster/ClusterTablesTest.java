@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.HydrionClient;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawSocket;
@@ -13,9 +14,12 @@ import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Pipeline;
 import redis.clients.jedis.util.SafeEncoder;
@@ -145,6 +149,54 @@ class ClusterTablesTest extends TwoNodes {
     String page = call(second, "TABLE.SCAN " + slot("a") + " KEYS h:{a}*");
     assertThat(page).startsWith("[0, ");
     assertThat(page.split("h:\\{a}", -1)).hasSize(1 + HASHES - 1000);
+  }
+
+  /** The slot of "a" is on the second node, and its filler takes several steps to read. */
+  @ParameterizedTest
+  @Integration
+  @CsvSource(
+      delimiter = '|',
+      quoteCharacter = '"',
+      value = {
+        "0 | SELECT (SELECT SUM(n) FROM hashes('x*')) + (SELECT SUM(n) FROM hashes('y*'))",
+        "0 | SELECT SUM(n) FROM hashes('[xy]*') WHERE __key IN ('x{a}0', 'y{a}0')",
+        "60000 | SELECT SUM(n) FROM hashes('[xy]*')"
+      })
+  void queryThatReadsASlotInSeveralSteps_seesTransactionsWhole_orFails(int filler, String query)
+      throws Exception {
+    String fill = "for i = 1, ARGV[1] do redis.call('SET', '{a}' .. i, i) end";
+    second.client().call("EVAL", fill, "1", "a", "" + filler);
+    String transfer =
+        "for i = 0, 9 do redis.call('HINCRBY', 'x{a}' .. i, 'n', i + 1)"
+            + " redis.call('HINCRBY', 'y{a}' .. i, 'n', -i - 1) end";
+    second.client().call("EVAL", transfer, "1", "a");
+    assertThat(sql(first, "0", query)).endsWith("[[0]]]");
+
+    AtomicBoolean isOver = new AtomicBoolean();
+    HydrionClient writer = second.newClient();
+    Thread writes =
+        Thread.ofPlatform()
+            .start(
+                () -> {
+                  while (!isOver.get()) {
+                    writer.call("EVAL", transfer, "1", "a");
+                  }
+                });
+    try {
+      for (int i = 0; i < 10; i++) {
+        assertThat(sql(i % 2 == 0 ? first : second, "0", query))
+            .matches(".*\\[\\[0]]]|-TRYAGAIN Transactions.*");
+      }
+      // Transactions in other keys, or in a slot that is read in one step, do no harm.
+      assertThat(sql(first, "0", "SELECT COUNT(*) FROM hashes('h:1*') a, hashes('h:2') b"))
+          .endsWith("[[111]]]");
+      if (filler == 0) {
+        assertThat(sql(first, "0", "SELECT SUM(n) FROM hashes('[xy]*')")).endsWith("[[0]]]");
+      }
+    } finally {
+      isOver.set(true);
+      writes.join();
+    }
   }
 
   @Test

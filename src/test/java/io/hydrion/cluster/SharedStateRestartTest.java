@@ -6,11 +6,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
 import io.hydrion.config.Config;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.LogLines;
 import io.hydrion.testing.Nightly;
+import io.hydrion.testing.TestClient;
 import io.hydrion.testing.TestPorts;
 import java.io.IOException;
 import java.io.InputStream;
@@ -219,5 +221,44 @@ class SharedStateRestartTest extends RealNodes {
       call(client, "ACL DELUSER rescue");
       assertThat(run(returned, "ACL USERS")).isEqualTo("[default]");
     }
+  }
+
+  private static String logInFromAfar(Hydrion node, String password) {
+    return String.valueOf(new TestClient(TestServers.engine(node), false).call("AUTH", password));
+  }
+
+  @Test
+  void nodeThatStartsAlone_takesNoPasswordFromAfar_untilItHearsFromItsCluster() throws IOException {
+    List<Hydrion> nodes = form();
+    nodes.getLast().close();
+    changeUsers(nodes.getFirst());
+    nodes.parallelStream().forEach(Hydrion::close);
+
+    Hydrion alone = node(2);
+    assertThat(logInFromAfar(alone, "old")).contains("passwords may be outdated");
+    assertThat(logIn(alone, "old")).isEqualTo("OK");
+
+    node(0);
+    node(1);
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> !logInFromAfar(alone, "old").contains("passwords may be outdated"));
+    assertThat(logInFromAfar(alone, "old")).contains("WRONGPASS");
+    assertThat(logInFromAfar(alone, "new")).isEqualTo("OK");
+  }
+
+  @Test
+  void removedNodeThatRestarts_takesNoPasswordFromAfar_untilItGetsANewOne() throws IOException {
+    List<Hydrion> nodes = form();
+    changeUsers(nodes.getFirst());
+    Hydrion spare = node(3);
+    awaitReady(spare);
+    await().atMost(AWAIT_TIMEOUT).until(() -> run(spare, "CLUSTER RESET").equals("OK"));
+    spare.close();
+
+    Hydrion removed = node(3);
+    assertThat(logInFromAfar(removed, "old")).contains("passwords may be outdated");
+    assertThat(run(removed, "CONFIG SET requirepass own")).isEqualTo("OK");
+    assertThat(logInFromAfar(removed, "own")).isEqualTo("OK");
   }
 }

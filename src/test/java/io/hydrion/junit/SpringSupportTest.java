@@ -105,6 +105,24 @@ class SpringSupportTest {
     assertThatThrownBy(context::refresh).hasMessageContaining("through the bean container");
   }
 
+  /** Has the name and the getters of Spring Data's class. */
+  public record LettuceConnectionFactory(String getHostName, int getPort) {}
+
+  @Test
+  void connectionFactory_withAnAddressInTheCode_stopsTheContext() {
+    context.registerBean(
+        "own",
+        LettuceConnectionFactory.class,
+        () ->
+            new LettuceConnectionFactory(
+                "localhost", context.getEnvironment().getProperty("hydrion.test.port", int.class)));
+    context.registerBean(
+        "real", LettuceConnectionFactory.class, () -> new LettuceConnectionFactory("real", 6379));
+    prepare("");
+
+    assertThatThrownBy(context::refresh).hasMessageContaining("through the bean real");
+  }
+
   @Test
   void propertyThatABeanRegisters_stopsTheContext() {
     context.registerBean(

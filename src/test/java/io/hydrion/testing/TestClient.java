@@ -68,13 +68,18 @@ public final class TestClient implements ClientOutput {
   }
 
   public TestClient(Engine engine) {
+    this(engine, true);
+  }
+
+  /** Creates a client that may seem to be on another machine. */
+  public TestClient(Engine engine, boolean isLoopback) {
     this.engine = engine;
     worker = engine.backend().newWorker();
     session =
         new Session(
             engine.context().sessions().nextId(),
             this,
-            new SessionAddresses("a:1", "b:2", true, false),
+            new SessionAddresses("a:1", "b:2", isLoopback, false),
             0);
     session.auth().setAuthenticated(true);
     engine.context().sessions().add(session);

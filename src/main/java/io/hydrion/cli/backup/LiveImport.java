@@ -1,6 +1,7 @@
 package io.hydrion.cli.backup;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.time.Clock;
 import java.io.Closeable;
@@ -10,6 +11,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -54,6 +56,9 @@ public final class LiveImport implements Closeable {
    */
   private @Nullable CommandRouter control;
 
+  /** The {@link #revisions} of the source before its snapshots. */
+  private List<String> firstRevisions = List.of();
+
   public LiveImport(Deployment source, Deployment target, Progress progress) {
     this.source = source;
     this.target = target;
@@ -80,6 +85,7 @@ public final class LiveImport implements Closeable {
     Destination destination = new Destination(target, progress);
     try (CommandRouter from = new CommandRouter(source, map);
         CommandRouter to = destination.newRouter(client -> {})) {
+      firstRevisions = revisions(from);
       Set<Integer> databases = from.databases();
       destination.stores.check(to, TargetStores.numbers(from.primaries().getFirst()), databases);
       destination.stores.suspendOwn(to, databases);
@@ -253,6 +259,23 @@ public final class LiveImport implements Closeable {
     return offsets;
   }
 
+  /**
+   * Returns what the primaries of a Hydrion cluster or group say of its indexes, dictionaries and
+   * views. Their changes are not in the replication stream.
+   */
+  private static List<String> revisions(CommandRouter from) throws IOException {
+    Set<String> revisions = new TreeSet<>();
+    for (NodeClient node : from.primaries()) {
+      if (node.attempt("CLUSTER", "INFO") instanceof byte[] info) {
+        Bytes.string(info)
+            .lines()
+            .filter(line -> line.startsWith("cluster_definitions_revision:"))
+            .forEach(revisions::add);
+      }
+    }
+    return List.copyOf(revisions);
+  }
+
   private void dropControl() {
     if (control != null) {
       control.close();
@@ -307,6 +330,11 @@ public final class LiveImport implements Closeable {
       long differences = verification.run();
       unchanged.run();
       requireCurrentPrimaries();
+      if (!revisions(from).equals(firstRevisions)) {
+        throw new TransferException(
+            "the indexes, dictionaries or views of the source have changed, which an import from a"
+                + " cluster cannot follow");
+      }
       if (differences > 0) {
         throw new TransferException(
             "the verification has found %s differences; the target has evicted %s keys"

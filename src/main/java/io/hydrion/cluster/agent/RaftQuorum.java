@@ -159,6 +159,11 @@ public final class RaftQuorum implements MetadataQuorum {
   }
 
   @Override
+  public boolean mayHaveOldUsers() {
+    return current.sharedState().mayHaveOldUsers();
+  }
+
+  @Override
   public void saveEverywhere() {
     current.sharedState().saveEverywhere();
   }

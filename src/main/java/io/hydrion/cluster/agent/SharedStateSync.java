@@ -2,6 +2,7 @@ package io.hydrion.cluster.agent;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import io.hydrion.cluster.SharedState;
 import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
 import io.hydrion.cluster.bus.ClusterJson;
@@ -47,6 +48,9 @@ final class SharedStateSync {
   /** The newest topology that other nodes had when this one started. Written under the monitor. */
   private volatile Topology fetched = Topology.EMPTY;
 
+  private volatile boolean hasFetchedCurrent;
+  private volatile boolean hasStartedDetached;
+
   /**
    * @param learn fetches and adopts the topology of the node with the given ID
    */
@@ -90,6 +94,13 @@ final class SharedStateSync {
     return state.phase() == AgentPhase.STARTING && other.epoch() > saved.epoch() ? other : saved;
   }
 
+  /** A removed node has lost the shared users, until it joins a cluster or gets its own. */
+  boolean mayHaveOldUsers() {
+    return hasStartedDetached
+        ? saved().nodes().size() <= 1 && !SharedState.hasPassword(saved())
+        : state.phase() == AgentPhase.STARTING && !hasFetchedCurrent;
+  }
+
   /** Waits until this node, and each other one that answers in time, has saved this topology. */
   void saveEverywhere() {
     byte[] sender = id.getBytes(US_ASCII);
@@ -109,6 +120,7 @@ final class SharedStateSync {
    * @param seeds resolves the seeds to their bus addresses; may block
    */
   void fetch(Supplier<Collection<String>> seeds) {
+    hasStartedDetached = membership.isDetached() && saved().nodes().size() <= 1;
     CompletableFuture<@Nullable Void> current = new CompletableFuture<>();
     Stream<String> peers =
         saved().nodes().stream()
@@ -137,6 +149,7 @@ final class SharedStateSync {
         fetched = answer.topology;
       }
       if (answer.hasLease) {
+        hasFetchedCurrent = true;
         current.complete(null);
       }
     }

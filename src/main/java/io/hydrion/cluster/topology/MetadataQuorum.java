@@ -25,6 +25,11 @@ public interface MetadataQuorum extends AutoCloseable {
   /** Lets a starting node update {@link #lastKnown} from other nodes. Blocks briefly. */
   default void fetchSharedState() {}
 
+  /** Whether this node may have started with users that its cluster has changed since. */
+  default boolean mayHaveOldUsers() {
+    return false;
+  }
+
   /** Waits until all nodes that answer promptly have applied and saved this node's topology. */
   default void saveEverywhere() {}
 

@@ -9,6 +9,7 @@ import io.hydrion.cluster.topology.Endpoint;
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.NodeInfo;
+import io.hydrion.cluster.topology.SharedCatalog;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.config.Settings;
@@ -69,6 +70,7 @@ final class ClusterReport {
     ClusterHealth health = cluster.quorum().health();
     line(text, "cluster_ready", cluster.unready() == null ? 1 : 0);
     line(text, "cluster_version", topology.version());
+    line(text, "cluster_definitions_revision", SharedCatalog.revision(topology.shared()));
     line(text, "cluster_leader", health.leader());
     line(text, "cluster_voters", String.join(",", health.voters()));
     line(

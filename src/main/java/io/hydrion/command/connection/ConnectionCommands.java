@@ -210,6 +210,10 @@ public final class ConnectionCommands {
       throw new CommandError(
           "RATELIMIT too many failed logins from this address, retry outside a transaction");
     }
+    String refusal = users(request).loginRefusal(session.addresses().isLoopback());
+    if (refusal != null && !name.equals(Users.NODE)) {
+      throw new CommandError(refusal);
+    }
     byte[] secret = request.copy(password);
     boolean isProven = name.equals(Users.NODE) && login != null && login.confirm(secret) != null;
     User user = isProven ? users(request).node() : users(request).login(name, secret);

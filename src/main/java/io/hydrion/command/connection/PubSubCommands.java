@@ -5,6 +5,7 @@ import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.command.Help;
+import io.hydrion.command.MatchPattern;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.change.PostCommandTasks;
@@ -17,6 +18,7 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.ChannelAccess;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.util.Buffers;
+import io.hydrion.util.text.Glob;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.function.Supplier;
@@ -24,6 +26,12 @@ import org.jspecify.annotations.Nullable;
 
 /** Publish/subscribe: channels, patterns of channels, shard channels. */
 public final class PubSubCommands {
+  /**
+   * The work that a subscribed pattern may cost for each byte of a channel's name. It is limited in
+   * advance, because a publisher must neither fail nor skip a subscriber.
+   */
+  private static final int PATTERN_STEPS_MAX = 256;
+
   private final PubSub pubSub;
   private final Supplier<@Nullable Cluster> currentCluster;
 
@@ -238,6 +246,15 @@ public final class PubSubCommands {
   }
 
   private void subscribe(Request request, PubSub.Kind kind, RespWriter out) {
+    for (int i = 1; i < request.argc() && kind == PubSub.Kind.PATTERN; i++) {
+      if (Glob.stepsPerByte(request.bytes(i), request.offset(i), request.length(i))
+          > PATTERN_STEPS_MAX) {
+        throw new CommandError(
+            "ERR the pattern is too costly: a * may be followed by at most "
+                + PATTERN_STEPS_MAX
+                + " bytes before the next one");
+      }
+    }
     ClientMemory clients = request.worker().context().clientMemory();
     for (int i = 1; i < request.argc() && clients.mayKeepName(request.session()); i++) {
       pubSub.subscribe(request.session(), kind, request.copy(i), out);
@@ -268,8 +285,12 @@ public final class PubSubCommands {
               + request.text(1)
               + "'. Try PUBSUB HELP.");
     }
-    List<byte[]> found = pubSub.channels(kind, request.argc() == 3 ? request.copy(2) : null);
+    List<byte[]> found = pubSub.channels(kind);
     found.removeIf(channel -> !request.session().auth().mayReceive(channel));
+    if (request.argc() == 3) {
+      byte[] pattern = request.copy(2);
+      found.removeIf(channel -> !MatchPattern.matches(pattern, channel));
+    }
     out.array(found.size());
     found.forEach(out::bulk);
   }

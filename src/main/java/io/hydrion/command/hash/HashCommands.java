@@ -7,6 +7,7 @@ import io.hydrion.command.ElementScan;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.WriteChecks;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -371,6 +372,7 @@ public final class HashCommands {
     }
     Entry entry = request.writeKey(1);
     HashValue hash = request.values().hash(entry);
+    WriteChecks.ofFields(request, entry, 2);
     int added = 0;
     for (int i = 2; i < request.argc(); i += 2) {
       added += put(request, hash, i, i + 1, Partition.NEVER) ? 1 : 0;
@@ -402,6 +404,7 @@ public final class HashCommands {
       out.integer(0);
       return;
     }
+    WriteChecks.ofFields(request, entry, 2);
     put(request, hash, 2, 3, Partition.NEVER);
     request.db().signals().changesField(2);
     request.db().signals().changedFields(entry, hash, 1, "hset", null);

@@ -7,6 +7,7 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.WriteChecks;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
@@ -401,6 +402,7 @@ public final class HashExpiryCommands {
       out.integer(0);
       return;
     }
+    WriteChecks.ofFields(request, entry, options.first);
     HashValue hash = request.values().hash(entry);
     for (int i = options.first; options.keeps && i < request.argc(); i += 2) {
       HashCommands.findLive(request, hash, i); // removes the field if it has expired

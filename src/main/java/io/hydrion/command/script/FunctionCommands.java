@@ -6,6 +6,7 @@ import static io.hydrion.protocol.spec.CommandFlags.*;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.command.CatalogChanges;
 import io.hydrion.command.Help;
+import io.hydrion.command.MatchPattern;
 import io.hydrion.command.key.DumpCommands;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
@@ -28,7 +29,6 @@ import io.hydrion.script.InvalidScriptException;
 import io.hydrion.script.ScriptFlag;
 import io.hydrion.script.Scripts;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.text.Glob;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -297,7 +297,9 @@ public final class FunctionCommands {
     byte[] wanted = pattern;
     List<FunctionLibrary> shown =
         functions().libraries().stream()
-            .filter(l -> wanted == null || Glob.matches(wanted, Bytes.of(Bytes.lower(l.name()))))
+            .filter(
+                l ->
+                    wanted == null || MatchPattern.matches(wanted, Bytes.of(Bytes.lower(l.name()))))
             .toList();
     out.array(shown.size());
     for (FunctionLibrary library : shown) {

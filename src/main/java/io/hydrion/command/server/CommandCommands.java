@@ -4,6 +4,7 @@ import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.Help;
+import io.hydrion.command.MatchPattern;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
@@ -14,7 +15,6 @@ import io.hydrion.protocol.spec.CommandTable;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.text.Glob;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BiConsumer;
@@ -219,7 +219,7 @@ public final class CommandCommands {
       String category = Bytes.lower(request.text(4));
       return command -> command.categories().contains(category);
     } else if (request.is(3, "pattern")) {
-      return command -> Glob.matches(wanted, Bytes.of(command.fullName()));
+      return command -> MatchPattern.matches(wanted, Bytes.of(command.fullName()));
     }
     return null;
   }

@@ -5,6 +5,7 @@ import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.Help;
+import io.hydrion.command.MatchPattern;
 import io.hydrion.command.Offload;
 import io.hydrion.command.info.MemoryReport;
 import io.hydrion.command.key.DumpCommands;
@@ -34,7 +35,6 @@ import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.text.Glob;
 import io.hydrion.util.text.Printable;
 import io.hydrion.util.text.UserData;
 import java.nio.ByteBuffer;
@@ -546,7 +546,7 @@ public final class DebugCommands {
   }
 
   private static void stringMatch(Request request, RespWriter out) {
-    out.integer(Glob.matches(request.copy(2), request.copy(3)) ? 1 : 0);
+    out.integer(MatchPattern.matches(request.copy(2), request.copy(3)) ? 1 : 0);
   }
 
   private static void help(Request request, RespWriter out) {

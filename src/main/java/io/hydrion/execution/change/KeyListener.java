@@ -39,6 +39,14 @@ public interface KeyListener {
   }
 
   /**
+   * Called before a client writes a hash or a JSON document, or copies a value to a key. Changes
+   * that have already run elsewhere, as in a replay or a restore, are not checked.
+   *
+   * @throws io.hydrion.protocol.CommandError to refuse the write
+   */
+  default void checkWrite(int database, Entry key, PlannedValue value) {}
+
+  /**
    * The keys that a database has in one shard are being replaced. A null partition is empty; both
    * can be read during the call.
    */

@@ -44,6 +44,13 @@ public final class KeyListeners implements KeyListener {
   }
 
   @Override
+  public void checkWrite(int database, Entry key, PlannedValue value) {
+    for (KeyListener listener : listeners) {
+      listener.checkWrite(database, key, value);
+    }
+  }
+
+  @Override
   public void keyChanged(KeyChange change, ChangeOrigin origin) {
     tell(listener -> listener.keyChanged(change, origin));
   }

@@ -529,13 +529,11 @@ public final class PubSub {
     return receivers;
   }
 
-  /** The channels that match a glob pattern; all of them when it is null. */
-  public List<byte[]> channels(Kind kind, byte @Nullable [] pattern) {
+  /** Returns a new list of the channels that have subscribers. */
+  public List<byte[]> channels(Kind kind) {
     List<byte[]> found = new ArrayList<>();
     for (ByteKey key : map(kind).keySet()) {
-      if (pattern == null || Glob.matches(pattern, key.bytes())) {
-        found.add(key.bytes());
-      }
+      found.add(key.bytes());
     }
     return found;
   }

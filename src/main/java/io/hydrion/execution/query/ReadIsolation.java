@@ -1,19 +1,13 @@
 package io.hydrion.execution.query;
 
-import io.hydrion.execution.change.ChangeOrigin;
-import io.hydrion.execution.change.CompoundWriteTracker;
+import io.hydrion.execution.change.CompoundWriteWatcher;
 import io.hydrion.execution.change.KeyChange;
 import io.hydrion.execution.change.KeyListener;
 import io.hydrion.execution.context.ServerData;
-import io.hydrion.execution.session.DatabaseKey;
 import io.hydrion.memory.Budget;
 import io.hydrion.protocol.CommandError;
-import io.hydrion.store.Entry;
-import io.hydrion.store.Partition;
 import io.hydrion.util.time.Clock;
 import java.util.List;
-import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
@@ -42,7 +36,7 @@ public final class ReadIsolation {
   private final int database;
   private final Clock clock;
   private final List<Predicate<KeyChange>> keys = new CopyOnWriteArrayList<>();
-  private volatile @Nullable Watcher watcher;
+  private volatile @Nullable CompoundWriteWatcher watcher;
   private volatile @Nullable Long lockedNanos;
 
   public ReadIsolation(ServerData data, int database, Clock clock) {
@@ -66,16 +60,17 @@ public final class ReadIsolation {
       return true;
     }
     long reserved = budget.bytes();
-    Watcher attempt = new Watcher();
+    CompoundWriteWatcher attempt =
+        new CompoundWriteWatcher(database, change -> keys.stream().anyMatch(it -> it.test(change)));
     watcher = attempt;
     data.keyListeners().add(attempt);
     try {
       read.run();
-      if (!attempt.hasConflict) {
+      if (!attempt.hasConflict()) {
         return true;
       }
     } catch (RuntimeException e) {
-      if (!attempt.hasConflict) { // otherwise, the inconsistent rows may have caused the error
+      if (!attempt.hasConflict()) { // otherwise, the inconsistent rows may have caused the error
         throw e;
       }
     } finally {
@@ -103,49 +98,11 @@ public final class ReadIsolation {
 
   /** Ends a read that has met a conflict or has held the locks too long. Call it between steps. */
   public void check() {
-    Watcher attempt = watcher;
+    CompoundWriteWatcher attempt = watcher;
     Long since = lockedNanos;
-    if ((attempt != null && attempt.hasConflict)
+    if ((attempt != null && attempt.hasConflict())
         || (since != null && clock.nanos() - since > LOCKED_NANOS_MAX)) {
       throw new CommandError(CONFLICT);
-    }
-  }
-
-  private final class Watcher implements KeyListener {
-    /** The current write of each worker. */
-    private final Map<ChangeOrigin, CompoundWriteTracker> writes = new ConcurrentHashMap<>();
-
-    private volatile boolean hasConflict;
-
-    @Override
-    public boolean wants(int changed, Entry key, String event) {
-      return changed == database && !hasConflict;
-    }
-
-    @Override
-    public void keyChanged(KeyChange change, ChangeOrigin origin) {
-      if (change.database() == database
-          && origin.isCompound()
-          && change.reason().isRequested()
-          && keys.stream().anyMatch(isRead -> isRead.test(change))
-          && !writes
-              .computeIfAbsent(origin, any -> new CompoundWriteTracker())
-              .add(origin.compoundNumber(), new DatabaseKey(database, change.key()))
-              .isEmpty()) {
-        hasConflict = true;
-      }
-    }
-
-    @Override
-    public void partitionReplaced(
-        int shard,
-        int replaced,
-        @Nullable Partition before,
-        @Nullable Partition after,
-        ChangeOrigin origin) {
-      if (replaced == database) {
-        hasConflict = true;
-      }
     }
   }
 }

@@ -86,6 +86,11 @@ public final class CompactionRule {
     return aggregator.kind() == Aggregator.Kind.PERCENTILE;
   }
 
+  /** Whether the source's retention is long enough: a percentile needs all samples of a bucket. */
+  public boolean suits(long retentionMillis) {
+    return !isPercentile() || retentionMillis == 0 || retentionMillis >= buckets.durationMillis();
+  }
+
   private boolean isWeighted() {
     return aggregator.kind() == Aggregator.Kind.TWA;
   }

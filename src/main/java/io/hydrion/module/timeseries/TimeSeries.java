@@ -297,6 +297,21 @@ public final class TimeSeries implements ObjectValue {
         : null;
   }
 
+  /** Whether a retention keeps the whole buckets that the rules with a percentile read. */
+  public boolean suitsPercentiles(long retentionMillis) {
+    return rules.stream().allMatch(rule -> rule.suits(retentionMillis));
+  }
+
+  /** Whether a sample would make a percentile be computed from the rest of an expired bucket. */
+  public boolean isTooLateForPercentiles(long time) {
+    for (int i = 0; i < rules.size() && !isEmpty() && time <= lastTime(); i++) {
+      if (rules.get(i).isPercentile() && !rules.get(i).isComplete(this, time)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
   public void addRule(CompactionRule rule) {
     rules = Stream.concat(rules.stream(), Stream.of(rule)).toList();
   }

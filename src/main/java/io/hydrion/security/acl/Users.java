@@ -29,6 +29,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
+import java.util.function.BooleanSupplier;
 import java.util.function.ToIntFunction;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -46,6 +47,10 @@ public final class Users {
 
   /** The name with which other nodes log in. No user can have it, as it contains a space. */
   public static final String NODE = "cluster node";
+
+  private static final String OUTDATED =
+      "CLUSTERDOWN This node has not heard from its cluster since it started, so its passwords may"
+          + " be outdated. Try again, or log in from its own machine";
 
   // Estimates of the objects that a user, and each of its rules, take besides their text.
   private static final int USER_BYTES = 512;
@@ -74,6 +79,7 @@ public final class Users {
   private final User defaultUser;
   private final User node;
   private final AtomicLong memory = new AtomicLong();
+  private volatile BooleanSupplier mayBeOutdated = () -> false;
   private volatile BiConsumer<String, @Nullable AclRules> onChange = (name, rules) -> {};
   private volatile Clients clients =
       new Clients() {
@@ -278,6 +284,19 @@ public final class Users {
   /** Whether the default user has no password. */
   public boolean isDefaultOpen() {
     return defaultUser.rules().needsNoPassword();
+  }
+
+  /** Sets a test of whether a cluster may have changed the users without this node's knowledge. */
+  public void setMayBeOutdated(BooleanSupplier test) {
+    mayBeOutdated = test;
+  }
+
+  /**
+   * Returns the error for a login that cannot be checked now, or null. A client on this machine can
+   * always log in, so that an operator can recover a cluster.
+   */
+  public @Nullable String loginRefusal(boolean isLocal) {
+    return !isLocal && mayBeOutdated.getAsBoolean() ? OUTDATED : null;
   }
 
   /** The user with a name and a password; null when they do not match or the user is disabled. */

@@ -123,6 +123,10 @@ public final class HttpAuthenticator {
     if (given == null && !users.needLogin()) {
       return users.defaultUser();
     }
+    String refusal = users.loginRefusal(HttpClientConnection.of(request).isLoopback());
+    if (given != null && refusal != null) {
+      throw new HttpException(503, refusal);
+    }
     User user = given == null ? null : login(given);
     if (user == null) {
       if (given != null) {

@@ -13,6 +13,7 @@ import io.hydrion.security.tls.TlsPeer;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
 import io.hydrion.server.LoopWorkers;
+import io.hydrion.server.vertx.HalfClosedEpoll;
 import io.hydrion.server.vertx.VertxInternals;
 import io.hydrion.util.ThreadConfinement;
 import io.hydrion.util.io.Addresses;
@@ -199,6 +200,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
     if (event == ChannelInputShutdownEvent.INSTANCE) {
       hasEndedInput = true;
+      HalfClosedEpoll.keepRegistered(ctx.channel());
       List.copyOf(busy).forEach(each -> each.session().leave(Departure.END_OF_INPUT));
       closeWhenAnswered(ctx, -1);
     } else if (event == ChannelOutputShutdownEvent.INSTANCE && !isRefused) {
@@ -247,6 +249,10 @@ public final class HttpClientConnection extends ChannelDuplexHandler
       memory.release();
     }
     ctx.fireChannelInactive();
+  }
+
+  boolean isLoopback() {
+    return requireNonNull(addresses).isLoopback();
   }
 
   ConnectionMemory memory() {

@@ -15,7 +15,7 @@ public final class Glob {
   /*
    * Backtracking is limited to the last star: on a mismatch, only that star takes one more
    * character. That is sufficient, and makes the worst case quadratic instead of exponential. For
-   * long names that could still take seconds, so the number of steps is limited.
+   * long names that could still take seconds, so the steps for a client's pattern are limited.
    */
 
   /**
@@ -26,7 +26,7 @@ public final class Glob {
 
   /**
    * The work limit for one glob match, roughly in pattern bytes examined, which takes about ten
-   * milliseconds. Beyond it, {@link #matches} reports the text as not matching.
+   * milliseconds. It applies only to {@link #match}.
    */
   private static final long STEPS_MAX = 10_000_000;
 
@@ -47,6 +47,10 @@ public final class Glob {
     return matches(pattern, 0, pattern.length, ByteBuffer.wrap(text), 0, text.length);
   }
 
+  /**
+   * Whether the whole text matches, however long that takes. So the pattern must be an operator's,
+   * or have a small {@link #stepsPerByte}.
+   */
   public static boolean matches(
       byte[] pattern,
       int patternOffset,
@@ -54,12 +58,17 @@ public final class Glob {
       ByteBuffer text,
       int offset,
       int length) {
-    return match(pattern, patternOffset, patternLength, text, offset, length, false)
+    return match(pattern, patternOffset, patternLength, text, offset, length, false, Long.MAX_VALUE)
         == Outcome.MATCH;
   }
 
+  /** Matches the whole text against a glob pattern, within the work limit. */
+  public static Outcome match(byte[] pattern, byte[] text) {
+    return match(pattern, 0, pattern.length, ByteBuffer.wrap(text), 0, text.length, false);
+  }
+
   /**
-   * Matches the whole text against a glob pattern.
+   * Matches the whole text against a glob pattern, within the work limit.
    *
    * @param ignoresCase whether to ignore the case of ASCII letters
    */
@@ -71,6 +80,20 @@ public final class Glob {
       int offset,
       int length,
       boolean ignoresCase) {
+    long stepsMax = STEPS_MAX + STEPS_PER_BYTE * length;
+    return match(
+        pattern, patternOffset, patternLength, text, offset, length, ignoresCase, stepsMax);
+  }
+
+  private static Outcome match(
+      byte[] pattern,
+      int patternOffset,
+      int patternLength,
+      ByteBuffer text,
+      int offset,
+      int length,
+      boolean ignoresCase,
+      long stepsMax) {
     int p = patternOffset;
     int patternEnd = patternOffset + patternLength;
     int t = offset;
@@ -102,7 +125,7 @@ public final class Glob {
         }
         next = matchOne(pattern, p, patternEnd, Buffers.get(text, t), ignoresCase);
         steps += Math.max(next, ~next) - p + 1;
-        if (steps > STEPS_MAX + STEPS_PER_BYTE * length) {
+        if (steps > stepsMax) {
           return Outcome.TOO_COSTLY;
         }
       }
@@ -177,6 +200,31 @@ public final class Glob {
   }
 
   /**
+   * Returns how many bytes of a pattern a match may examine for each byte of a text. That is the
+   * length of the longest part that follows a {@code *}, up to the next one.
+   */
+  public static int stepsPerByte(byte[] pattern, int offset, int length) {
+    int end = offset + length;
+    int longest = 0;
+    int start = -1;
+    for (int p = offset; p < end; ) {
+      start = pattern[p] == '*' ? p + 1 : start;
+      p = skipOne(pattern, p, end);
+      longest = start < 0 ? 0 : Math.max(longest, p - start);
+    }
+    return longest;
+  }
+
+  /** Returns the offset after the pattern's next element. */
+  private static int skipOne(byte[] pattern, int p, int end) {
+    if (pattern[p] == '[') {
+      int next = matchClass(pattern, p + 1, end, (byte) 0, false);
+      return Math.max(next, ~next);
+    }
+    return Math.min(end, p + (pattern[p] == '\\' ? 2 : 1));
+  }
+
+  /**
    * Whether a pattern is certain to match every non-empty text that begins with a prefix. That
    * holds if its last element is the wildcard {@code *}, and it matches the prefix itself.
    */
@@ -187,12 +235,7 @@ public final class Glob {
     while (p < pattern.length) {
       endsWithStar = pattern[p] == '*';
       hasOnlyStars &= endsWithStar;
-      if (pattern[p] == '[') {
-        int next = matchClass(pattern, p + 1, pattern.length, (byte) 0, false);
-        p = Math.max(next, ~next);
-      } else {
-        p += pattern[p] == '\\' ? 2 : 1;
-      }
+      p = skipOne(pattern, p, pattern.length);
     }
     return endsWithStar && (hasOnlyStars || matches(pattern, prefix));
   }

@@ -279,6 +279,17 @@ class LiveImportTest extends Deployments {
 
   @Integration
   @Test
+  void newIndex_endsAnImportFromACluster() throws Exception {
+    Hydrion source = cluster(2).getFirst();
+    call(source, "SET a 1");
+    Running running = follow(deployment(source.port()), server());
+    call(source, "FT.CREATE i SCHEMA t TEXT");
+    running.tool.finish();
+    running.assertFailsWith("views of the source have changed");
+  }
+
+  @Integration
+  @Test
   void blessings_areFollowedFromACluster() throws Exception {
     Hydrion source = cluster(2).getFirst();
     Hydrion target = server();

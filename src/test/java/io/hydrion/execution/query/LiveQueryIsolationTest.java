@@ -82,6 +82,30 @@ class LiveQueryIsolationTest {
   }
 
   @Test
+  @Integration
+  void sql_seesATransactionOverATableAndAKeyWhole() {
+    write("TABLE.CREATE orders SCHEMA 1 n I64", "HSET total n 0");
+    String query = "SELECT (SELECT COUNT(*) FROM orders) - (SELECT SUM(n) FROM hashes('tot*'))";
+    during(
+        n -> write("MULTI", "TABLE.INSERT orders ROWS 1 1", "HINCRBY total n 1", "EXEC"),
+        () -> assertThat(read("TABLE.SQL", "1", "orders", query)).endsWith("[[0]]]"));
+  }
+
+  @Test
+  @Integration
+  void largeSourceThatIsNamedTwice_hasTheSameRowsBothTimes() {
+    for (int i = 0; i < 30; i++) {
+      write("HSET a:" + i + " n 0 text " + "x".repeat(100_000));
+    }
+    String sum = "(SELECT SUM(n + LENGTH(text)) FROM v WHERE n >= %s)";
+    read("TABLE.SQL", "0", "CREATE VIEW v AS SELECT * FROM hashes('a:*')");
+    String query = "SELECT " + sum.formatted(0) + " - " + sum.formatted(-1);
+    during(
+        n -> write("HINCRBY a:" + n % 30 + " n 1"),
+        () -> assertThat(read("TABLE.SQL", "0", query)).endsWith("[[0]]]"));
+  }
+
+  @Test
   void load_seesTransactionsWhole() {
     fillHashes();
     during(

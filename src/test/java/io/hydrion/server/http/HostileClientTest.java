@@ -232,6 +232,25 @@ class HostileClientTest {
     }
   }
 
+  @Test
+  @Integration
+  void slowReaderThatSendsNoMore_getsALargeResponseWhole() throws Exception {
+    for (String headers : List.of("", "Connection: close\r\n")) {
+      try (HttpServerFixture http = new HttpServerFixture();
+          Socket socket = http.connect()) {
+        http.server.client().set("a", "x".repeat(20_000_000));
+        String request = "GET /get/a HTTP/1.1\r\nHost: localhost\r\n" + headers + "\r\n";
+        socket.getOutputStream().write(Bytes.of(request));
+        socket.shutdownOutput();
+        long length = 0;
+        for (int n; (n = socket.getInputStream().readNBytes(1 << 20).length) > 0; length += n) {
+          Thread.sleep(20);
+        }
+        assertThat(length).isGreaterThan(20_000_000);
+      }
+    }
+  }
+
   private static String sendAndEnd(HttpServerFixture http, String requests) throws IOException {
     try (Socket socket = http.connect()) {
       socket.getOutputStream().write(Bytes.of(requests));

@@ -61,10 +61,10 @@ class GlobTest {
 
   /** Uses a long character class, which the glob matcher rescans for each character of the text. */
   @Test
-  void matchBeyondTheStepLimit_fails() {
+  void matchBeyondTheStepLimit_isStillFound_forATrustedPattern() {
     String open = "*[" + "b".repeat(3_000) + "a]";
     assertThat(matches(open, "c".repeat(2_999) + "a")).isTrue();
-    assertThat(matches(open, "c".repeat(5_000) + "a")).isFalse();
+    assertThat(matches(open, "c".repeat(5_000) + "a")).isTrue();
   }
 
   @Test

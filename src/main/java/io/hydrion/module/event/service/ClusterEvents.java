@@ -20,6 +20,7 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -29,6 +30,9 @@ import org.jspecify.annotations.Nullable;
 public final class ClusterEvents implements StorePeers, MigratingStreams {
 
   private static final long ANSWER_MILLIS = 15_000;
+
+  /** The cluster version from which a node drops its earlier copy of the streams that it takes. */
+  private static final int DROPPING_VERSION = 2;
 
   private final EventService events;
   private final Supplier<@Nullable SlotMigrations> migrations;
@@ -82,6 +86,18 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
   @Override
   public boolean serves(byte[] stream) {
     return cluster.serves(slot(stream));
+  }
+
+  /**
+   * Not while the stream is arriving, or while only its deletion would cancel the copy that an
+   * earlier owner may have.
+   */
+  @Override
+  public boolean mayForget(byte[] stream) {
+    Topology topology = cluster.view().topology();
+    return isReplicationGroup
+        || (topology.version() >= DROPPING_VERSION
+            && !topology.copies(cluster.id()).incoming().get(slot(stream)));
   }
 
   @Override
@@ -178,8 +194,16 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
 
   @Override
   public Export export(BitSet slots, Sink to) throws IOException {
+    EventStore store = events.exists() ? events.store() : null;
+    BooleanSupplier isIntact =
+        store == null ? () -> true : new StoreReplication(store).watchErasures();
     long[] next = {firstPosition(slots)};
-    return () -> next[0] = scan(next[0], slots, to::accept);
+    return () -> {
+      next[0] = scan(next[0], slots, to::accept);
+      if (!isIntact.getAsBoolean()) {
+        throw new IOException("the events were purged while they were moved");
+      }
+    };
   }
 
   /**

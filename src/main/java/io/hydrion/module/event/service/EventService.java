@@ -328,11 +328,15 @@ public final class EventService implements AutoCloseable {
     EventStore purged = exists() ? store() : null;
     try {
       if (purged != null) {
-        // Another shard may keep an earlier copy of a stream, which only its deletion cancels.
-        long end = hasPositionsPerShard() ? 0 : purged.end();
+        StorePeers others = peers;
+        long end = purged.end();
         Set<String> used = groups.run(purged);
         new StoreReplication(purged)
-            .erase(deletion -> deletion.position() < end && !used.contains(deletion.streamName()))
+            .erase(
+                deletion ->
+                    deletion.position() < end
+                        && !used.contains(deletion.streamName())
+                        && (others == null || others.mayForget(deletion.streamBytes())))
             .join();
       }
     } catch (CompletionException | RejectedExecutionException | AppendException e) {

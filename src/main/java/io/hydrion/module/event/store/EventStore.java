@@ -169,10 +169,9 @@ public final class EventStore implements Closeable {
         store.health.probe();
       }
       store.thread =
-          Thread.ofPlatform()
-              .daemon()
-              .name("event-appender")
-              .start(() -> store.appender.run(store.scavenger::sweepIfDue));
+          EventStoreThreads.newThread(
+              "event-appender", () -> store.appender.run(store.scavenger::sweepIfDue));
+      store.thread.start();
       return store;
     } catch (IOException | RuntimeException e) {
       environment.threads.stop();
@@ -620,10 +619,19 @@ public final class EventStore implements Closeable {
 
   /**
    * Appends and syncs the submitted requests, and ends subscriptions. This waits for the callbacks
-   * of their futures, so those must not call it.
+   * of their futures.
+   *
+   * @throws IllegalStateException if such a callback calls it
    */
   @Override
-  public synchronized void close() throws IOException {
+  public void close() throws IOException {
+    if (EventStoreThreads.isCurrent()) {
+      throw new IllegalStateException("the callback of an append cannot close the event store");
+    }
+    closeOnce();
+  }
+
+  private synchronized void closeOnce() throws IOException {
     if (isClosed) {
       return;
     }

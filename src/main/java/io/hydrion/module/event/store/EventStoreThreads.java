@@ -35,7 +35,25 @@ record EventStoreThreads(
   }
 
   private static ExecutorService single(String name) {
-    return Executors.newSingleThreadExecutor(Thread.ofPlatform().daemon().name(name).factory());
+    return Executors.newSingleThreadExecutor(task -> newThread(name, task));
+  }
+
+  /** A thread that runs the callbacks of a store's futures, and that its closing waits for. */
+  private static final class StoreThread extends Thread {
+    StoreThread(String name, Runnable task) {
+      super(task, name);
+    }
+  }
+
+  static Thread newThread(String name, Runnable task) {
+    Thread thread = new StoreThread(name, task);
+    thread.setDaemon(true);
+    return thread;
+  }
+
+  /** Whether the current thread comes from {@link #newThread}. */
+  static boolean isCurrent() {
+    return Thread.currentThread() instanceof StoreThread;
   }
 
   /** Runs all tasks on the appender's thread; for tests. */

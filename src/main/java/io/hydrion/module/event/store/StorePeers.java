@@ -12,6 +12,11 @@ public interface StorePeers {
   /** Whether this store may also read the stream and append to it just now. */
   boolean serves(byte[] stream);
 
+  /** Whether a purge may erase the record of a stream's deletion. */
+  default boolean mayForget(byte[] stream) {
+    return true;
+  }
+
   /**
    * Whether this node is in a replication group, and is not its primary. The primary's store then
    * decides which event has which position. This one may be empty, or have events that were lost.

@@ -42,7 +42,7 @@ final class StreamEraser {
   private final DiskReserve reserve;
   private final Scavenger scavenger;
 
-  /** Incremented before and after each rewrite, so it is odd during one. */
+  /** Incremented before and after each reset and rewrite, so it is odd during one. */
   private final AtomicLong rewrites = new AtomicLong();
 
   StreamEraser(
@@ -62,7 +62,7 @@ final class StreamEraser {
     this.scavenger = scavenger;
   }
 
-  /** Returns a test of whether no segment has been rewritten since this call. */
+  /** Returns a test of whether nothing has been reset or rewritten since this call. */
   BooleanSupplier watch() {
     long before = rewrites.get();
     return () -> before % 2 == 0 && rewrites.get() == before;
@@ -117,11 +117,21 @@ final class StreamEraser {
                 Kind.RESET, name, record.streamBytes(), Bytes.EMPTY, record.version()));
       }
       if (resets.size() == RESETS_MAX) {
-        appender.applyRecords(List.copyOf(resets));
+        reset(List.copyOf(resets));
         resets.clear();
       }
     }
-    appender.applyRecords(resets);
+    reset(resets);
+  }
+
+  private void reset(List<AppendRequest> resets) throws IOException {
+    int step = resets.isEmpty() ? 0 : 1;
+    rewrites.addAndGet(step);
+    try {
+      appender.applyRecords(resets);
+    } finally {
+      rewrites.addAndGet(step);
+    }
   }
 
   /** Whether a stream has got neither events nor a retention since this deletion. */

@@ -6,6 +6,7 @@ import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.WriteChecks;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.BudgetException;
 import io.hydrion.module.json.Json;
@@ -211,11 +212,12 @@ final class JsonCall {
 
   /**
    * Checks that the new document would fit in memory at its full size, as after a reload, when its
-   * parts are no longer shared.
+   * parts are no longer shared, and that the key's search indexes can take it.
    *
    * @return the growth over the old document, in bytes
    */
-  long checkGrowth(@Nullable Json old, Json successor) {
+  long check(Entry entry, @Nullable Json old, Json successor) {
+    WriteChecks.ofObject(request, entry, new JsonValue(successor));
     long growth = successor.bytes() - (old == null ? 0 : old.bytes());
     if (growth > 0 && request.command().has(DENYOOM)) {
       if (request.db().wouldEmptyTheCache(successor.bytes())) {
@@ -233,7 +235,7 @@ final class JsonCall {
    */
   void replace(Entry entry, @Nullable Json old, Json successor) {
     if (successor != old) {
-      checkGrowth(old, successor);
+      check(entry, old, successor);
       store(entry, successor);
     }
   }

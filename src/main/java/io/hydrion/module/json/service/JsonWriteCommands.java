@@ -121,7 +121,7 @@ public final class JsonWriteCommands {
     if (successor == null) {
       call.out.nil();
     } else {
-      call.checkGrowth(old, successor);
+      call.check(entry, old, successor);
       call.store(entry, successor);
       call.out.ok();
     }
@@ -184,7 +184,7 @@ public final class JsonWriteCommands {
     }
     long growth = 0;
     for (Staged each : staged.values()) {
-      growth += call.checkGrowth(each.old(), each.successor());
+      growth += call.check(request.key(each.key()), each.old(), each.successor());
     }
     MemoryCheck.forValue(request, growth);
     staged.values().forEach(each -> call.store(request.writeKey(each.key()), each.successor()));

@@ -220,6 +220,33 @@ public final class SearchIndex {
     }
   }
 
+  /**
+   * Checks that {@link #update} could index a content. A document that the index lacks already may
+   * be changed freely, so that it can be shortened in steps.
+   *
+   * @throws DocumentLimitError if it is too large or too costly
+   */
+  public void checkLimits(byte[] key, DocumentContent content) {
+    long label = DocumentAnalysis.labelOf(key);
+    if (missing.containsKey(label)) {
+      return;
+    }
+    try {
+      DocumentAnalysis document =
+          DocumentAnalysis.read(
+              schema.definition, key, content, () -> indexesOfKey.applyAsInt(key));
+      Location before = locate(label);
+      if (document != null && (before == null || before.fingerprint != document.fingerprint())) {
+        document.analyze();
+      }
+    } catch (CommandError e) {
+      // As in Redis, a document that does not fit the schema is stored, and counts as a failure.
+      if (e instanceof DocumentLimitError) {
+        throw e;
+      }
+    }
+  }
+
   /** Fails a query while a valid document is too large or too costly to be in the index. */
   public void requireComplete() {
     String error = missing.isEmpty() ? null : missing.values().stream().findAny().orElse(null);

@@ -68,7 +68,7 @@ final class HashContent implements DocumentContent {
     return all;
   }
 
-  private static SearchValue copy(ByteBuffer from, int offset, int length, LongConsumer memory) {
+  static SearchValue copy(ByteBuffer from, int offset, int length, LongConsumer memory) {
     memory.accept((long) VALUE_BYTES + length);
     return new SearchValue.Text(Copies.of(from, offset, length));
   }

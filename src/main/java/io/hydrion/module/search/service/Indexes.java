@@ -7,6 +7,7 @@ import io.hydrion.execution.change.ChangeOrigin;
 import io.hydrion.execution.change.CompoundWriteTracker;
 import io.hydrion.execution.change.KeyChange;
 import io.hydrion.execution.change.KeyListener;
+import io.hydrion.execution.change.PlannedValue;
 import io.hydrion.execution.context.ServerData;
 import io.hydrion.execution.metrics.HealthWarning;
 import io.hydrion.execution.session.DatabaseKey;
@@ -381,6 +382,15 @@ final class Indexes implements KeyListener {
   @Override
   public boolean wants(int database, Entry key, String event) {
     return byPrefix.find(database, key.keyBytes(), key.keyOffset(), key.keyLength()) != null;
+  }
+
+  @Override
+  public void checkWrite(int database, Entry key, PlannedValue value) {
+    IndexesByPrefix.Match first =
+        byPrefix.find(database, key.keyBytes(), key.keyOffset(), key.keyLength());
+    if (first != null) {
+      PlannedDocument.check(first, key, value, context.environment().clock().millis());
+    }
   }
 
   /**

@@ -15,6 +15,7 @@ import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.store.hash.HashValue;
+import io.hydrion.store.object.ObjectValue;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicLong;
@@ -245,23 +246,36 @@ final class LiveIndex {
         partition == null
             ? null
             : partition.peek(new Entry().key(key, 0, key.length, keyspace.seed()));
-    boolean isJson = definition.options().isJson();
-    if (partition == null
-        || found == null
-        || found.type() != (isJson ? ValueType.OBJECT : ValueType.HASH)) {
+    if (partition == null || found == null || !hasType(found)) {
       reader.accept(null);
       return;
     }
     partition.withValue(
         found,
         (in, whole) -> {
-          DocumentContent content = null;
-          if (!isJson) {
-            content = new HashContent((HashValue) AggregateValue.of(in, whole), whole, now);
-          } else if (in.object(whole) instanceof JsonValue json) {
-            content = new JsonContent(json.document(), whole.expireAt(), definition);
-          }
+          DocumentContent content = content(in, whole, now);
           reader.accept(content == null || content.expiresAt() <= now ? null : content);
         });
+  }
+
+  private boolean hasType(Entry key) {
+    return key.type() == (definition.options().isJson() ? ValueType.OBJECT : ValueType.HASH);
+  }
+
+  /** The content of a record whose value is in memory; null if the index is for another type. */
+  @Nullable DocumentContent content(Partition partition, Entry key, long now) {
+    if (!hasType(key)) {
+      return null;
+    }
+    return key.isObject()
+        ? content(partition.object(key), key.expireAt())
+        : new HashContent((HashValue) AggregateValue.of(partition, key), key, now);
+  }
+
+  /** The content of a module's value; null if the index is for another type. */
+  @Nullable DocumentContent content(ObjectValue value, long expiresAt) {
+    return definition.options().isJson() && value instanceof JsonValue json
+        ? new JsonContent(json.document(), expiresAt, definition)
+        : null;
   }
 }

@@ -6,6 +6,7 @@ import static io.hydrion.protocol.spec.CommandFlags.NOSCRIPT;
 import static io.hydrion.protocol.spec.CommandFlags.READONLY;
 import static io.hydrion.protocol.spec.CommandFlags.WRITE;
 
+import io.hydrion.command.MatchPattern;
 import io.hydrion.config.Directive;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
@@ -22,7 +23,6 @@ import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.Entry;
 import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.text.Glob;
 import io.hydrion.util.text.Printable;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -262,7 +262,7 @@ final class QueryCommands {
       Map<String, String> values = new TreeMap<>();
       OPTIONS.forEach(
           (option, directive) -> values.put(option, request.settings().text(directive)));
-      values.keySet().removeIf(option -> !Glob.matches(name, option));
+      values.keySet().removeIf(option -> !MatchPattern.matches(Bytes.of(name), Bytes.of(option)));
       IndexInfoJob.write(
           out.isResp3()
               ? values

@@ -143,6 +143,10 @@ record PostgresStartup(
       client.session().auth().login(users.defaultUser());
       return;
     }
+    String refusal = users.loginRefusal(client.session().addresses().isLoopback());
+    if (refusal != null) {
+      throw new PostgresException(PostgresException.UNAVAILABLE, refusal);
+    }
     boolean isOpen = user != null && user.rules().isEnabled() && user.rules().needsNoPassword();
     byte[] password = isOpen ? Bytes.EMPTY : askForPassword();
     try {

@@ -1,7 +1,6 @@
 package io.hydrion.module.table.service;
 
 import io.hydrion.execution.Request;
-import io.hydrion.execution.query.ReadIsolation;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Rows;
@@ -38,10 +37,18 @@ final class CacheTables {
 
   /**
    * Implements TABLE.SCAN, with which another cluster node fetches a page of this node's keys as
-   * rows. A pattern without wildcards is looked up directly.
+   * rows. A pattern without wildcards is looked up directly. WATCH and UNWATCH take the ID of a
+   * watch in place of the cursor.
    */
   void scan(Request request, RespWriter out) {
     long cursor = TableArguments.number(request, 1, 0, Long.MAX_VALUE);
+    if (request.is(2, "watch")) {
+      tables.sources.watches.watch(request, cursor, out);
+      return;
+    } else if (request.is(2, "unwatch")) {
+      out.bulk(tables.sources.watches.end(cursor).toByteArray());
+      return;
+    }
     if (request.argc() - 4 > Schema.COLUMNS_MAX) {
       throw new CommandError(Errors.SYNTAX);
     }
@@ -81,7 +88,7 @@ final class CacheTables {
             ? Definition.of(TableAccess.table(request, entry).version())
             : null;
     request.budget().reserve(request.byteCount());
-    ReadIsolation isolation = tables.sources.newIsolation(request);
+    SourceIsolation isolation = tables.sources.newIsolation(request);
     LiveSource source =
         tables.sources.open(
             request, kind, IntStream.range(4, end).mapToObj(request::copy).toList(), isolation);
@@ -95,9 +102,9 @@ final class CacheTables {
               () ->
                   loaded.set(
                       old == null
-                          ? intoNewTable(source, query)
+                          ? intoNewTable(source, isolation, query)
                           : into(old, replaces, source, query));
-          if (!isolation.tryRead(query.budget(), read)) {
+          if (!isolation.tryRead(query.budget(), false, read)) {
             isolation.readLocked(read);
           }
           return Objects.requireNonNull(loaded.get());
@@ -124,9 +131,11 @@ final class CacheTables {
    * Loads a source into a new table. A first pass infers the columns without keeping any rows. If
    * the second pass changes the inferred schema, the load starts over.
    */
-  private static Loaded intoNewTable(LiveSource source, Query query) {
+  private static Loaded intoNewTable(LiveSource source, SourceIsolation isolation, Query query) {
+    Runnable forgetPass = isolation.mark();
     LiveSource.Profile profile = new LiveSource.Profile(source, query.budget());
     while (true) {
+      forgetPass.run();
       Schema schema = profile.schema();
       try {
         TableLog.Insertion rows = insertion(source, schema, Demand.ALL, profile::add, query);

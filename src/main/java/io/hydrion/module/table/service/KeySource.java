@@ -5,7 +5,6 @@ import io.hydrion.cluster.FanOut;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.execution.Request;
-import io.hydrion.execution.query.ReadIsolation;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.Heap;
 import io.hydrion.module.table.Schema;
@@ -38,7 +37,7 @@ final class KeySource implements LiveSource {
   private final byte[] pattern;
   private final byte @Nullable [] onlyKey;
   private final KeyScan scan;
-  private final ReadIsolation isolation;
+  private final SourceIsolation isolation;
   private final @Nullable Cluster nodes;
   private final @Nullable BiFunction<Node, byte[], CompletableFuture<byte[]>> sender;
 
@@ -47,7 +46,7 @@ final class KeySource implements LiveSource {
       KeyScan scan,
       byte[] pattern,
       @Nullable Cluster nodes,
-      ReadIsolation isolation) {
+      SourceIsolation isolation) {
     this.isolation = isolation;
     source = scan.source;
     this.pattern = pattern;
@@ -111,6 +110,7 @@ final class KeySource implements LiveSource {
           other == null
               ? scan.read(cursor, fields, memory)
               : ask(other, cursor, pattern, fields, memory);
+      isolation.noteRead(scan.walk.slotOf(cursor), scan.walk.endOfPage(page.cursor()));
       cursor = to.test(page) ? page.cursor() : 0;
     } while (cursor != 0);
   }
@@ -124,6 +124,7 @@ final class KeySource implements LiveSource {
           other == null
               ? scan.lookUp(key, fields, memory)
               : ask(other, 0, Glob.escape(key), fields, memory);
+      isolation.noteRead(slot, slot + 1);
       if (!to.test(page)) {
         return;
       }

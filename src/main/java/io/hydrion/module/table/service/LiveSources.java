@@ -1,10 +1,7 @@
 package io.hydrion.module.table.service;
 
 import io.hydrion.cluster.Cluster;
-import io.hydrion.command.KeyWalk;
 import io.hydrion.execution.Request;
-import io.hydrion.execution.change.KeyChange;
-import io.hydrion.execution.query.ReadIsolation;
 import io.hydrion.module.ModuleContext;
 import io.hydrion.module.event.service.EventService;
 import io.hydrion.module.table.sql.text.SourceCall;
@@ -12,10 +9,8 @@ import io.hydrion.module.table.sql.text.SourceKind;
 import io.hydrion.module.timeseries.command.LabelIndex;
 import io.hydrion.module.timeseries.command.SeriesSearch;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.text.Glob;
 import java.util.List;
 import java.util.concurrent.atomic.LongAdder;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Opens the live data of a server or cluster for queries and for TABLE.LOAD. Thread-safe. */
@@ -24,10 +19,12 @@ final class LiveSources {
   private final LabelIndex labels;
   private final EventService events;
   private final LongAdder keysRead = new LongAdder();
+  final ClusterWatches watches;
 
   LiveSources(ModuleContext context) {
     this.context = context;
     labels = LabelIndex.of(context);
+    watches = context.shared(ClusterWatches.class, ClusterWatches::new);
     events = context.shared(EventService.class, EventService::new);
   }
 
@@ -46,25 +43,25 @@ final class LiveSources {
   }
 
   /** Creates the isolation that all sources of one command share. */
-  ReadIsolation newIsolation(Request request) {
-    return new ReadIsolation(context.data(), request.db().index(), request.clock());
+  SourceIsolation newIsolation(Request request) {
+    return new SourceIsolation(context, watches, request);
   }
 
-  LiveSource open(Request request, SourceCall call, ReadIsolation isolation) {
+  LiveSource open(Request request, SourceCall call, SourceIsolation isolation) {
     return open(
         request, call.kind(), call.arguments().stream().map(Bytes::utf8).toList(), isolation);
   }
 
   /** Checks the arguments and the client's permissions. Nothing is read yet. */
   LiveSource open(
-      Request request, SourceKind kind, List<byte[]> arguments, ReadIsolation isolation) {
+      Request request, SourceKind kind, List<byte[]> arguments, SourceIsolation isolation) {
     byte[] pattern = arguments.getFirst();
     return switch (kind) {
       case HASHES -> openKeys(request, KeyScan.Source.HASHES, pattern, isolation);
       case JSON -> openKeys(request, KeyScan.Source.JSON, pattern, isolation);
       case KEYS -> openKeys(request, KeyScan.Source.KEYS, pattern, isolation);
       case SERIES -> {
-        include(isolation, SeriesSearch::mayBeSeries);
+        isolation.include(SourceIsolation.SERIES);
         yield new SeriesSource(SeriesSearch.ofSamples(labels, request, arguments), isolation);
       }
       case EVENTS -> new EventSource(events, request, pattern);
@@ -72,19 +69,9 @@ final class LiveSources {
   }
 
   private LiveSource openKeys(
-      Request request, KeyScan.Source source, byte[] pattern, ReadIsolation isolation) {
-    include(isolation, change -> Glob.matches(pattern, change.key().bytes()));
+      Request request, KeyScan.Source source, byte[] pattern, SourceIsolation isolation) {
+    isolation.include(pattern);
     return new KeySource(
         request, scan(request, source, pattern), pattern, context.cluster(), isolation);
-  }
-
-  /**
-   * A node of a sharded cluster must not wait for others while it holds locks. A transaction stays
-   * within a slot there, which {@link KeyWalk} reads in one step.
-   */
-  private void include(ReadIsolation isolation, Predicate<KeyChange> keys) {
-    if (context.cluster() == null) {
-      isolation.include(keys);
-    }
   }
 }

@@ -50,7 +50,7 @@ final class LiveTable {
      * source once.
      */
     IF_FEW,
-    /** All rows of keys are copied. Events, which no transaction changes, are not. */
+    /** Every scan then sees the same rows, and needs no lock. */
     ALWAYS
   }
 
@@ -94,8 +94,13 @@ final class LiveTable {
     return schema.build();
   }
 
+  /** Whether the rows are events, which no transaction changes. */
+  boolean hasEvents() {
+    return source instanceof EventSource;
+  }
+
   /** Returns the replacement for the placeholder. Unused columns are NULL. */
-  Plan load(ScanUsage usage, Copy when, Query query) {
+  Plan load(ScanUsage usage, Copy when, SourceIsolation isolation, Query query) {
     Schema.Builder used = Schema.builder();
     List<Expression> values = new ArrayList<>();
     int next = 0;
@@ -113,10 +118,14 @@ final class LiveTable {
         Rewriter.isNeverTrue(usage.filter())
             ? to -> {}
             : to -> read(schema, demand, query.budget(), to);
+    Runnable forgetPass = isolation.mark();
     Table copy =
-        when == Copy.NEVER || (when == Copy.ALWAYS && source instanceof EventSource)
+        when == Copy.NEVER
             ? null
             : copy(reader, schema, Rewriter.substitute(usage.filter(), values), when, query);
+    if (copy == null) {
+      forgetPass.run();
+    }
     List<Field> fields = schema.columns().stream().map(c -> new Field(c.name(), c.type())).toList();
     Plan rows =
         copy != null

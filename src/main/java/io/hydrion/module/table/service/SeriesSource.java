@@ -1,6 +1,5 @@
 package io.hydrion.module.table.service;
 
-import io.hydrion.execution.query.ReadIsolation;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.Type;
@@ -8,6 +7,7 @@ import io.hydrion.module.timeseries.SampleList;
 import io.hydrion.module.timeseries.command.SeriesSearch;
 import io.hydrion.module.timeseries.command.SeriesSearch.Match;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.Slots;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,7 +15,7 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /** The samples of the time series that match conditions on their labels. */
-record SeriesSource(SeriesSearch.Samples search, ReadIsolation isolation) implements LiveSource {
+record SeriesSource(SeriesSearch.Samples search, SourceIsolation isolation) implements LiveSource {
   static final String TIME = "__time";
   private static final String VALUE = "__value";
 
@@ -38,6 +38,7 @@ record SeriesSource(SeriesSearch.Samples search, ReadIsolation isolation) implem
   @Override
   public void read(
       Demand demand, Budget budget, Consumer<List<byte[]>> keys, Predicate<List<byte[]>> rows) {
+    isolation.noteRead(0, Slots.COUNT);
     Budget samples = budget.child();
     for (Match match : search.between(demand.fromMillis(), demand.toMillis(), samples)) {
       budget.check();

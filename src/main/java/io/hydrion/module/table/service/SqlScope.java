@@ -1,7 +1,6 @@
 package io.hydrion.module.table.service;
 
 import io.hydrion.execution.Request;
-import io.hydrion.execution.query.ReadIsolation;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.SqlState;
@@ -35,6 +34,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.IntPredicate;
@@ -66,7 +66,8 @@ final class SqlScope {
   private final Dependencies dependencies;
   private final Query query;
   private final GpuEngine gpu;
-  private final ReadIsolation isolation;
+  private final SourceIsolation isolation;
+  private final KeyTables keyTables;
   private final Map<String, LiveSource> sources = new HashMap<>();
   private final Map<List<?>, LiveTable> liveTables = new HashMap<>();
   private final Map<String, Plan> viewPlans = new HashMap<>();
@@ -77,6 +78,7 @@ final class SqlScope {
     gpu = service.gpu();
     this.query = query;
     isolation = service.sources.newIsolation(request);
+    keyTables = new KeyTables(request, isolation);
     // Only INSERT with VALUES can be longer than a query. Scanning it would stall the event loop.
     String scanned = statement.length() > SourceText.LENGTH_MAX ? "" : statement;
     dependencies = new Dependencies(request.keyspace().catalog(), request.db().index(), scanned);
@@ -106,6 +108,7 @@ final class SqlScope {
     if (dependencies.views.isEmpty() && sources.isEmpty()) {
       return Sql.plan(text, tables, parameters, query.now(), query.budget());
     }
+    keyTables.add(tables);
     Set<String> missing = new LinkedHashSet<>(dependencies.tablesOfViews);
     tables.forEach(table -> missing.remove(table.name()));
     if (!missing.isEmpty()) {
@@ -354,26 +357,65 @@ final class SqlScope {
     if (liveTables.isEmpty()) {
       return engine.apply(plan);
     }
-    Copy copy = combinesInputs(plan) ? Copy.IF_FEW : Copy.NEVER;
+    Map<Table, ScanUsage> usages = ScanUsage.of(plan);
+    List<LiveTable> used =
+        liveTables.values().stream()
+            .filter(table -> usages.containsKey(table.placeholder.table()))
+            .toList();
+    boolean readsKeys = !used.stream().allMatch(LiveTable::hasEvents);
+    if (readsKeys) {
+      keyTables.include(plan);
+    }
+    boolean isCombined = combinesInputs(plan);
+    Map<Table, Plan> loaded = new HashMap<>();
+    BiConsumer<LiveTable, Boolean> load =
+        (table, isLocked) -> {
+          Table placeholder = table.placeholder.table();
+          Copy copy =
+              isLocked || countScans(plan, placeholder, new HashMap<>()) > 1
+                  ? Copy.ALWAYS
+                  : isCombined ? Copy.IF_FEW : Copy.NEVER;
+          ScanUsage usage = Objects.requireNonNull(usages.get(placeholder));
+          loaded.put(placeholder, table.load(usage, copy, isolation, query));
+        };
     AtomicReference<T> result = new AtomicReference<>();
-    if (isolation.tryRead(query.budget(), () -> result.set(engine.apply(load(plan, copy))))) {
+    Runnable attempt =
+        () -> {
+          Plan current = readsKeys ? keyTables.refresh(plan) : plan;
+          used.forEach(table -> load.accept(table, false));
+          result.set(engine.apply(replace(current, loaded)));
+        };
+    if (isolation.tryRead(query.budget(), isCombined, attempt)) {
       return Objects.requireNonNull(result.get());
     }
-    AtomicReference<Plan> copied = new AtomicReference<>();
-    isolation.readLocked(() -> copied.set(load(plan, Copy.ALWAYS)));
-    return engine.apply(Objects.requireNonNull(copied.get()));
+    used.stream().filter(LiveTable::hasEvents).forEach(table -> load.accept(table, false));
+    AtomicReference<Plan> current = new AtomicReference<>();
+    isolation.readLocked(
+        () -> {
+          current.set(keyTables.refresh(plan));
+          used.stream().filter(it -> !it.hasEvents()).forEach(table -> load.accept(table, true));
+        });
+    return engine.apply(replace(Objects.requireNonNull(current.get()), loaded));
   }
 
-  private Plan load(Plan plan, Copy copy) {
-    Map<Table, ScanUsage> usages = ScanUsage.of(plan);
-    Map<Table, Plan> loaded = new HashMap<>();
-    for (LiveTable table : liveTables.values()) {
-      ScanUsage usage = usages.get(table.placeholder.table());
-      if (usage != null) {
-        loaded.put(table.placeholder.table(), table.load(usage, copy, query));
-      }
+  /**
+   * Counts, up to two, how often a plan may scan a table. A shared subplan counts for each use,
+   * because the optimizer may compute it again.
+   */
+  private static int countScans(Plan plan, Table table, Map<Object, Integer> ofShared) {
+    if (plan instanceof Scan scan) {
+      return scan.table().equals(table) ? 1 : 0;
+    } else if (plan instanceof Plan.Shared shared && ofShared.containsKey(shared.id())) {
+      return Objects.requireNonNull(ofShared.get(shared.id()));
     }
-    return replace(plan, loaded);
+    int count = 0;
+    for (Plan input : plan.inputs()) {
+      count = Math.min(2, count + countScans(input, table, ofShared));
+    }
+    if (plan instanceof Plan.Shared shared) {
+      ofShared.put(shared.id(), count);
+    }
+    return count;
   }
 
   private static boolean combinesInputs(Plan plan) {

@@ -9,10 +9,14 @@ import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.util.Bytes;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Reads arguments of TABLE.* commands; all methods throw {@link TableException} for wrong ones. */
 final class TableArguments {
+  private static final Pattern VARCHAR = Pattern.compile("(?i)VARCHAR\\((\\d{1,9})\\)");
+
   private TableArguments() {}
 
   static String text(Request request, int i) {
@@ -52,12 +56,14 @@ final class TableArguments {
     int at = from + 1;
     for (; columns > 0 && at + 1 < request.argc(); columns--) {
       String name = text(request, at);
-      Type type = Type.parse(text(request, at + 1));
+      Matcher limited = VARCHAR.matcher(text(request, at + 1));
+      int maxLength = limited.matches() ? Integer.parseInt(limited.group(1)) : 0;
+      Type type = maxLength > 0 ? Type.TEXT : Type.parse(text(request, at + 1));
       at += 2;
       boolean hasDictionary = at < request.argc() && request.is(at, "dict");
       at += hasDictionary ? 1 : 0;
       boolean nullable = at < request.argc() && request.is(at, "null");
-      schema.add(name, type, nullable, hasDictionary);
+      schema.add(name, type, nullable, hasDictionary, maxLength);
       at += nullable ? 1 : 0;
     }
     if (columns > 0 || at < request.argc()) {

@@ -234,7 +234,7 @@ public final class TableCommands {
             .summary("Read-only variant of TABLE.QUERY.")
             .run(refusing((request, out) -> select(request, out, TableStages::parse))),
         row("TABLE.SCAN", -4, "table", SINCE, READONLY | TOP_LEVEL_ONLY)
-            .syntax("cursor <HASHES | JSON | KEYS> pattern [field [field ...]]")
+            .syntax("cursor <HASHES | JSON | KEYS | WATCH | UNWATCH> pattern [field [field ...]]")
             .complexity("O(1) per call, O(N) for a full iteration, N = keys")
             .syscmd()
             .summary("An internal command that returns some keys of a node as rows.")
@@ -331,7 +331,7 @@ public final class TableCommands {
   private static void info(Request request, RespWriter out) {
     TableValue value = TableAccess.read(request, 1);
     Table table = value.version();
-    out.map(7);
+    out.map(8);
     out.bulk("rows");
     out.integer(table.snapshot().rows());
     out.bulk("bytes");
@@ -356,6 +356,14 @@ public final class TableCommands {
     out.bulk("dictionaries");
     out.array(coded.size());
     coded.forEach(column -> out.bulk(Bytes.utf8(column.name())));
+    List<Column> limited =
+        table.schema().columns().stream().filter(c -> c.maxLength() > 0).toList();
+    out.bulk("lengths");
+    out.map(limited.size());
+    for (Column column : limited) {
+      out.bulk(Bytes.utf8(column.name()));
+      out.integer(column.maxLength());
+    }
   }
 
   /** Parses a query's pipeline stages, starting at an argument index. */

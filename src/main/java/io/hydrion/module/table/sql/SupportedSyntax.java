@@ -1,6 +1,7 @@
 package io.hydrion.module.table.sql;
 
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.sql.text.Parameters;
 import java.math.BigDecimal;
 import java.util.Set;
 import java.util.TreeSet;
@@ -69,11 +70,7 @@ final class SupportedSyntax {
         }
       }
       case SqlOrderBy sorted -> sorted.orderList.forEach(SupportedSyntax::checkPosition);
-      case SqlNumericLiteral number ->
-          refuseIf(
-              number.isInteger()
-                  && number.getValueAs(BigDecimal.class).toBigInteger().bitLength() >= Long.SIZE,
-              "an integer beyond 64 bits");
+      case SqlNumericLiteral number -> checkNumber(number);
       case SqlWith with -> checkNames(with);
       case SqlWindow window -> refuseIf(!window.isAllowPartial(), "DISALLOW PARTIAL");
       case SqlBasicCall call ->
@@ -82,6 +79,15 @@ final class SupportedSyntax {
                   && ONE_ROW.matcher(call.getOperator().getName()).matches(),
               call.getOperator().getName() + "(DISTINCT ...)");
       default -> {}
+    }
+  }
+
+  private static void checkNumber(SqlNumericLiteral number) {
+    BigDecimal value = number.getValueAs(BigDecimal.class);
+    if (number.isInteger()) {
+      refuseIf(value.toBigInteger().bitLength() >= Long.SIZE, "an integer beyond 64 bits");
+    } else if (number.isExact()) {
+      Parameters.written(value);
     }
   }
 

@@ -235,7 +235,11 @@ public final class TableUpload {
     List<String> words = new ArrayList<>();
     words.addAll(List.of("TABLE.CREATE", key, "SCHEMA", Integer.toString(schema.columns().size())));
     for (Column column : schema.columns()) {
-      words.addAll(List.of(bytes(column.name()), column.type().toString()));
+      words.add(bytes(column.name()));
+      words.add(
+          column.maxLength() > 0
+              ? "VARCHAR(" + column.maxLength() + ")"
+              : column.type().toString());
       words.addAll(column.hasDictionary() ? List.of("DICT") : List.of());
       words.addAll(column.nullable() ? List.of("NULL") : List.of());
     }
@@ -289,11 +293,21 @@ public final class TableUpload {
 
   private static Schema schema(Map<String, Object> info) {
     List<String> coded = list(info.get("dictionaries")).stream().map(TableUpload::text).toList();
+    List<?> pairs = list(info.get("lengths"));
+    Map<String, Integer> lengths = new HashMap<>();
+    for (int i = 0; i + 1 < pairs.size(); i += 2) {
+      lengths.put(text(pairs.get(i)), Math.toIntExact((Long) pairs.get(i + 1)));
+    }
     Schema.Builder schema = Schema.builder();
     for (Object column : list(info.get("columns"))) {
       List<String> words = list(column).stream().map(TableUpload::text).toList();
       String name = words.get(0);
-      schema.add(name, Type.parse(words.get(1)), words.get(2).equals("NULL"), coded.contains(name));
+      schema.add(
+          name,
+          Type.parse(words.get(1)),
+          words.get(2).equals("NULL"),
+          coded.contains(name),
+          lengths.getOrDefault(name, 0));
     }
     return schema.build();
   }

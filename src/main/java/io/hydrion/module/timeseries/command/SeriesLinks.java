@@ -157,6 +157,13 @@ final class SeriesLinks implements TimeSeries.Destinations {
     request.budget().release(bytes);
   }
 
+  /** Refuses a sample that would spoil a percentile. The other rules follow Redis, and take it. */
+  void checkLateness(TimeSeries series, long time) {
+    SeriesArguments.require(
+        !series.isTooLateForPercentiles(time) || request.isCopying(),
+        "Timestamp is in a bucket whose percentile needs samples that are older than retention");
+  }
+
   @Override
   public void checkReads(LongSummaryStatistics samples) {
     long most = READS_FREE + FULL_READS_MAX * Math.max(0, samples.getMax());

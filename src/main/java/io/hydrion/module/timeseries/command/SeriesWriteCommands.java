@@ -21,6 +21,7 @@ import io.hydrion.module.timeseries.Aggregator;
 import io.hydrion.module.timeseries.CompactionRule;
 import io.hydrion.module.timeseries.DuplicatePolicy;
 import io.hydrion.module.timeseries.Labels;
+import io.hydrion.module.timeseries.SeriesOptions;
 import io.hydrion.module.timeseries.TimeBuckets;
 import io.hydrion.module.timeseries.TimeSeries;
 import io.hydrion.protocol.CommandError;
@@ -34,6 +35,9 @@ import java.util.List;
 
 /** The commands that change time series. */
 final class SeriesWriteCommands {
+  private static final String SHORT_RETENTION =
+      "a rule with a percentile needs a retention of at least one bucket";
+
   private static final int ADDS = WRITE | DENYOOM | FOLLOWS_LINKS;
   private static final String NOT_A_SERIES = "the key is not a TSDB key";
   private static final String NAN_CONFLICT =
@@ -155,6 +159,7 @@ final class SeriesWriteCommands {
       long time,
       double value,
       DuplicatePolicy policy) {
+    links.checkLateness(series, time);
     return switch (series.add(time, value, policy, links)) {
       case ADDED -> {
         links.signal(entry, "ts.add:dest");
@@ -189,7 +194,13 @@ final class SeriesWriteCommands {
     Entry entry = request.writeKey(1);
     TimeSeries series = SeriesLinks.existing(request, entry);
     Labels labels = SeriesArguments.labels(request, 2, series.labels());
-    series.alter(SeriesArguments.options(request, 2, series.options()), labels);
+    SeriesOptions options = SeriesArguments.options(request, 2, series.options());
+    require(
+        series.suitsPercentiles(options.retentionMillis())
+            || options.retentionMillis() == series.options().retentionMillis()
+            || request.isCopying(),
+        SHORT_RETENTION);
+    series.alter(options, labels);
     request.db().signals().changedObject(entry);
     out.ok();
   }
@@ -231,11 +242,13 @@ final class SeriesWriteCommands {
         ofDestination.rules(destination).isEmpty(), "the destination key already has a dst rule");
     require(
         ofDestination.source(destination) == null, "the destination key already has a src rule");
+    CompactionRule rule =
+        new CompactionRule(
+            destinationKey, aggregator, new TimeBuckets(request.longAt(5), alignment));
+    require(rule.suits(source.options().retentionMillis()) || request.isCopying(), SHORT_RETENTION);
     ofSource.broken(source).forEach(name -> source.relink(name, null));
     destination.links().forEach(name -> destination.relink(name, null));
-    source.addRule(
-        new CompactionRule(
-            destinationKey, aggregator, new TimeBuckets(request.longAt(5), alignment)));
+    source.addRule(rule);
     destination.setSource(sourceKey);
     SeriesLinks.changed(request, request.key(1), "ts.createrule:src");
     SeriesLinks.changed(request, request.key(2), "ts.createrule:dest");

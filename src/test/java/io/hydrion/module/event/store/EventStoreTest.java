@@ -5,6 +5,7 @@ import static io.hydrion.module.event.store.EventStore.NO_STREAM;
 import static io.hydrion.module.event.store.EventStore.STREAM_EXISTS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.hydrion.module.event.AppendException;
@@ -28,6 +29,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -633,6 +635,25 @@ class EventStoreTest {
 
       assertThat(appends).allSatisfy(append -> assertThat(append).isCompleted());
     }
+  }
+
+  @Test
+  void library_closeInTheCallbackOfAnAppend_isRefused(@TempDir Path directory) throws Exception {
+    EventStore store = EventStore.open(directory, SyncPolicy.async(Duration.ofHours(1), 1 << 20));
+    Thread caller = Thread.currentThread();
+    Throwable refusal = null;
+    // The callback runs on the caller's thread if the append has completed already.
+    for (int i = 0; i < 1000 && refusal == null; i++) {
+      refusal =
+          store
+              .appendSync("a", TestStore.event("", "x"), ANY_VERSION)
+              .thenApply(
+                  any ->
+                      caller.equals(Thread.currentThread()) ? null : catchThrowable(store::close))
+              .get(10, TimeUnit.SECONDS);
+    }
+    assertThat(refusal).hasMessageContaining("cannot close the event store");
+    store.close();
   }
 
   @Test

@@ -247,9 +247,9 @@ class SearchCommandsTest extends SearchServers {
   @Test
   void documentThatIsTooLargeForTheFilter_isCountedAsAFailure() {
     HydrionClient client = start("a").client();
-    check(client, "FT.CREATE i FILTER strlen(format('%s%s%s',@t,@t,@t))>0 SCHEMA g TAG", "OK");
     check(client, "HSET small t x", 1L);
     check(client, "HSET large t " + "x".repeat(1 << 20), 1L);
+    check(client, "FT.CREATE i FILTER strlen(format('%s%s%s',@t,@t,@t))>0 SCHEMA g TAG", "OK");
     assertThat(run(client, "FT.SEARCH i *")).asString().contains("lacks the document 'large'");
     assertThat(figure(client, "i", "hash_indexing_failures")).isEqualTo(1);
   }

@@ -104,7 +104,7 @@ class SearchMemoryTest extends SearchServers {
   }
 
   @Test
-  void giantDocument_isLeftOut_andGiantQueryIsRefused() {
+  void giantDocument_andGiantQuery_areRefused() {
     HydrionClient client = start("a", "work-memory 16mb", "maxmemory 45mb").client();
     check(client, TEXTS, "OK");
     for (int i = 0; i < 30; i++) {
@@ -117,12 +117,13 @@ class SearchMemoryTest extends SearchServers {
                 : "")
         .startsWith("-OOM");
     check(client, "CONFIG SET work-memory 256mb maxmemory 0", "OK");
-    check(client, "HSET t:0 text " + "x".repeat(9 << 20), 1L);
-    assertThat(run(client, "FT.SEARCH texts *")).asString().contains("lacks the document 't:0'");
-    assertThat(run(client, "FT.INFO texts")).asString().contains("at most 8 MB", "t:0");
-    CommandTest.run(client, "HSET", "t:0", "text", "x ".repeat(300_001));
-    assertThat(run(client, "FT.SEARCH texts x")).asString().contains("at most 300000 words");
-    check(client, "HSET t:0 text x", 0L);
+    assertThat(run(client, "HSET t:0 text " + "x".repeat(9 << 20)))
+        .asString()
+        .contains("at most 8 MB");
+    assertThat(CommandTest.run(client, "HSET", "t:0", "text", "x ".repeat(300_001)))
+        .asString()
+        .contains("at most 300000 words");
+    check(client, "HSET t:0 text x", 1L);
     assertThat(total(client, "texts", "*")).isEqualTo(30);
   }
 

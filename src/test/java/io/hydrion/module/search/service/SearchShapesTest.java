@@ -156,9 +156,9 @@ class SearchShapesTest extends SearchServers {
     HydrionClient client = start("a").client();
     check(client, "FT.CREATE i SCHEMA s GEOSHAPE FLAT", "OK");
     CommandTest.run(client, "HSET", "round", "s", star(20_000, 50, 0));
-    CommandTest.run(client, "HSET", "jagged", "s", star(20_000, 1, 0));
-    assertThat(run(client, "FT.SEARCH i *")).asString().contains("too costly to validate");
-    check(client, "DEL jagged", 1L);
+    assertThat(CommandTest.run(client, "HSET", "jagged", "s", star(20_000, 1, 0)))
+        .asString()
+        .contains("too costly to validate");
     assertThat(keys(client, "WITHIN", star(20_000, 50, 0))).containsExactly("round");
     assertThat(keys(client, "INTERSECTS", star(1000, 1, 70))).containsExactly("round");
     assertThat(search(client, "WITHIN", star(20_002, 50, 0)))

@@ -115,7 +115,7 @@ class SqlChangesTest extends StoreServers {
     assertThat(run(client, "TABLE.INFO a:b"))
         .asString()
         .contains("[[a, DECIMAL(5,2), NULL], [b, TEXT, NOT NULL], [c, F64, NULL]]")
-        .endsWith("[b]]");
+        .contains("dictionaries, [b],");
   }
 
   @Test

@@ -114,6 +114,8 @@ class SqlDriversTest extends StoreServers {
         selec 1 => 42601
         SELECT $1 @ PARAMS 1 9223372036854775808 TYPES DECIMAL => 22003
         SELECT '12345678901234567890.12'::numeric => 22003
+        SELECT 0.1234567890123456789012 => 22003
+        SELECT '0.1234567890123456789012'::float8 > 0.000010000000000000001 => [[1]]
         SELECT format('%d', 1) => 22000
         """);
   }

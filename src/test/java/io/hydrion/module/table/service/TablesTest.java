@@ -93,7 +93,7 @@ class TablesTest extends CommandTest {
     }
     assertThat(stored(client, "coded").length()).isLessThan(stored(client, "plain").length() - 900);
     assertThat(rows("TABLE.QUERY", "1", "coded")).isEqualTo(rows("TABLE.QUERY", "1", "plain"));
-    assertThat(run("TABLE.INFO", "coded")).asString().endsWith("dictionaries, [b]]");
+    assertThat(run("TABLE.INFO", "coded")).asString().contains("dictionaries, [b],");
   }
 
   @Test

@@ -161,6 +161,18 @@ class TableToolTest {
   }
 
   @Test
+  @Integration
+  void replacedTable_keepsTheLimitOfAVarchar() throws IOException {
+    run("TABLE.SQL", "1", "t", "CREATE TABLE t (code VARCHAR(3))");
+
+    assertThat(load("code\nabc\n", "--replace")).isZero();
+    assertThat(load("code\nabcd\n", "--replace")).isOne();
+
+    assertThat(table()).isEqualTo("code\nabc\n");
+    assertThat(run("TABLE.INSERT", "t", "ROWS", "1", "abcd")).asString().contains("more than 3");
+  }
+
+  @Test
   void nameOfAView_isRefused() throws IOException {
     run("TABLE.SQL", "0", "CREATE VIEW t AS SELECT 1 AS n");
     assertThat(load("n\n2\n")).isOne();

@@ -299,7 +299,7 @@ final class ChangeParser {
     if (tokens.size() == 2
         && (first.is("-") || first.is("+"))
         && second.kind() == SqlToken.Kind.NUMBER) {
-      return converted(() -> number(first.text() + second.text()));
+      return number(first.text() + second.text());
     }
     return second.is("::")
         ? cast(first, new SqlLexer(text.substring(second.end(), tokens.getLast().end())))
@@ -313,7 +313,7 @@ final class ChangeParser {
     } else if (token.kind() == SqlToken.Kind.STRING) {
       return new Constant(type -> SourceText.literal(token.value(), type, parameters.settings()));
     } else if (token.kind() == SqlToken.Kind.NUMBER) {
-      return converted(() -> number(token.text()));
+      return number(token.text());
     } else if (token.is("TRUE") || token.is("FALSE")) {
       return converted(() -> Expressions.literal(Type.BOOL, token.text()));
     }
@@ -335,14 +335,19 @@ final class ChangeParser {
     return new Constant(type -> (Literal) SqlCasts.cast(value.get(), type, parameters.settings()));
   }
 
-  private static Literal number(String text) {
+  private Constant number(String text) {
+    return new Constant(
+        type -> (Literal) SqlCasts.cast(number(text, type), type, parameters.settings()));
+  }
+
+  private static Literal number(String text, Type target) {
     if (text.length() > EXACT_LENGTH_MAX || text.contains("e") || text.contains("E")) {
       return Expressions.literal(Type.NUMERIC, text);
     }
     BigDecimal number = new BigDecimal(text);
     return number.scale() == 0 && number.toBigInteger().bitLength() < Long.SIZE
         ? Expressions.literal(number.longValueExact())
-        : Expressions.literal(number);
+        : target.isFloat() ? Expressions.literal(number) : Parameters.written(number);
   }
 
   // ---- tokens

@@ -193,11 +193,11 @@ public final class Parameters {
     try {
       BigDecimal number = new BigDecimal(Bytes.string(value).strip());
       if (isDeclared || number.scale() != 0) {
-        return isDeclared ? exact(number) : Expressions.literal(number);
+        return isDeclared ? exact(number) : written(number);
       }
       return number.precision() <= Type.MAX_PRECISION
           ? Expressions.literal(number.longValueExact())
-          : type.isInteger() ? parse(index, type) : Expressions.literal(number);
+          : type.isInteger() ? parse(index, type) : written(number);
     } catch (NumberFormatException e) {
       throw SqlState.INVALID_TEXT_REPRESENTATION.error("parameter %d is not a number", index + 1);
     }
@@ -215,6 +215,14 @@ public final class Parameters {
           "a NUMERIC has at most %d digits", Type.MAX_PRECISION);
     }
     return literal;
+  }
+
+  /**
+   * As {@link #exact}, for a number without a type. A short one may be rounded, because drivers
+   * write floats with up to 17 digits.
+   */
+  public static Literal written(BigDecimal number) {
+    return number.precision() > Type.MAX_PRECISION ? exact(number) : Expressions.literal(number);
   }
 
   private Type use(int index, Type context) {
