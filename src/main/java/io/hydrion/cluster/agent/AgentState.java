@@ -8,6 +8,7 @@ import io.hydrion.cluster.bus.SerialExecutor;
 import io.hydrion.cluster.controller.Lease;
 import io.hydrion.cluster.gossip.ClusterIds;
 import io.hydrion.cluster.gossip.Membership;
+import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.config.Settings;
 import io.hydrion.util.io.Addresses;
@@ -37,6 +38,9 @@ final class AgentState {
 
   /** The cluster agent's single decision-making thread. Its tasks must not block. */
   final SerialExecutor loop = new SerialExecutor("hydrion-cluster");
+
+  /** The rest of the server; null until it has started. */
+  volatile MetadataQuorum.@Nullable Service server;
 
   private final Lease lease = new Lease(() -> TimeUnit.MILLISECONDS.toNanos(leaseMillis()));
   private final TopologyFeed feed = new TopologyFeed(this::topology);

@@ -411,7 +411,7 @@ public final class ClusterAgent implements AutoCloseable {
 
   void serve(MetadataQuorum.Service service) {
     bus.serve(Kind.NODE, service::answer);
-    sender.setServer(service);
+    state.server = service;
   }
 
   CompletableFuture<byte[]> ask(String node, byte[] question, long timeoutMillis) {

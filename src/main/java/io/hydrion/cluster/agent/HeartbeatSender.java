@@ -12,7 +12,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,8 +30,6 @@ final class HeartbeatSender {
   private final QuorumRecovery recovery;
   private final Voters voting;
   private final Watchdog watchdog;
-
-  private volatile MetadataQuorum.@Nullable Service server;
 
   /**
    * Whether the leader has reported, at any time since this process started, that the cluster can
@@ -65,10 +62,6 @@ final class HeartbeatSender {
     this.watchdog = watchdog;
   }
 
-  void setServer(MetadataQuorum.Service service) {
-    server = service;
-  }
-
   boolean hasBeenRedundant() {
     return hasBeenRedundant;
   }
@@ -77,12 +70,13 @@ final class HeartbeatSender {
     Stream<String> voter =
         Stream.ofNullable(voting.problem())
             .map(error -> ClusterHealth.diskProblem("cannot vote", error));
-    return Stream.concat(voter, Stream.ofNullable(server).flatMap(it -> it.problems().stream()))
+    return Stream.concat(
+            voter, Stream.ofNullable(state.server).flatMap(it -> it.problems().stream()))
         .toList();
   }
 
   void send(long now) {
-    MetadataQuorum.Service it = server;
+    MetadataQuorum.Service it = state.server;
     heartbeats.send(
         this::heartbeat,
         it != null && it.refusesWrites(),

@@ -9,6 +9,7 @@ import io.hydrion.cluster.raft.Proposals;
 import io.hydrion.cluster.raft.Voter;
 import io.hydrion.cluster.raft.Voters;
 import io.hydrion.cluster.topology.ChangeRefusedException;
+import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import java.io.IOException;
@@ -213,13 +214,7 @@ final class MembershipChanges {
     } else if (state.membership.isJoining()) {
       if (current.left().contains(state.id) && rejoining.isDone()) {
         local.restoreWeight();
-        rejoining =
-            proposals
-                .submit(
-                    state.membership.returns()
-                        ? new TopologyChange.Rejoin(state.id, local.info())
-                        : new TopologyChange.Join(state.id, local.info()))
-                .whenCompleteAsync((done, failure) -> {}, state.loop::execute);
+        rejoining = rejoin().whenCompleteAsync((done, failure) -> {}, state.loop::execute);
       }
     } else if (isReleased && !state.released().isDone()) {
       state.membership.release(current.nodes().isEmpty());
@@ -229,5 +224,21 @@ final class MembershipChanges {
         rejected.complete(null);
       }
     }
+  }
+
+  private CompletableFuture<?> rejoin() {
+    if (state.membership.returns()) {
+      return proposals.submit(new TopologyChange.Rejoin(state.id, local.info()));
+    }
+    // Joining marks this node's events as stale copies, but it may have been removed with its
+    // slots.
+    MetadataQuorum.Service server = state.server;
+    return server == null
+        ? CompletableFuture.completedFuture(null)
+        : server
+            .quarantineEvents()
+            .thenComposeAsync(
+                saved -> proposals.submit(new TopologyChange.Join(state.id, local.info())),
+                state.loop::execute);
   }
 }

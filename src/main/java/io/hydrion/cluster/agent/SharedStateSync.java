@@ -2,6 +2,7 @@ package io.hydrion.cluster.agent;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import io.hydrion.cluster.SharedState;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
 import io.hydrion.cluster.bus.ClusterJson;
 import io.hydrion.cluster.gossip.ClusterIds;
@@ -42,6 +43,9 @@ final class SharedStateSync {
   /** The newest topology that other nodes had when this one started. Written under the monitor. */
   private volatile Topology fetched = Topology.EMPTY;
 
+  private volatile boolean hasFetchedCurrent;
+  private volatile boolean hasStartedDetached;
+
   /**
    * @param learn fetches and adopts the topology of the node with the given ID
    */
@@ -74,6 +78,13 @@ final class SharedStateSync {
     return state.phase() == AgentPhase.STARTING && other.epoch() > saved.epoch() ? other : saved;
   }
 
+  /** A removed node has lost the shared users, until it joins a cluster or gets its own. */
+  boolean mayHaveOldUsers() {
+    return hasStartedDetached
+        ? state.lastKnown().nodes().size() <= 1 && !SharedState.hasPassword(state.lastKnown())
+        : state.phase() == AgentPhase.STARTING && !hasFetchedCurrent;
+  }
+
   /** Waits until this node, and each other one that answers in time, has saved this topology. */
   void saveEverywhere() {
     byte[] sender = state.id.getBytes(US_ASCII);
@@ -93,6 +104,7 @@ final class SharedStateSync {
    * @param seeds resolves the seeds to their bus addresses; may block
    */
   void fetch(Supplier<Collection<String>> seeds) {
+    hasStartedDetached = state.membership.isDetached() && state.lastKnown().nodes().size() <= 1;
     CompletableFuture<@Nullable Void> current = new CompletableFuture<>();
     Stream<String> peers =
         state.lastKnown().nodes().stream()
@@ -121,6 +133,7 @@ final class SharedStateSync {
         fetched = answer.topology;
       }
       if (answer.hasLease) {
+        hasFetchedCurrent = true;
         current.complete(null);
       }
     }

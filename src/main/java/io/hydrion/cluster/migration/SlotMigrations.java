@@ -26,6 +26,7 @@ import io.hydrion.util.Slots;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.ArrayDeque;
 import java.util.BitSet;
 import java.util.HashMap;
@@ -338,6 +339,19 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   @Override
   public boolean refusesWrites() {
     return server.refusesWrites();
+  }
+
+  @Override
+  public CompletableFuture<Void> quarantineEvents() {
+    return CompletableFuture.runAsync(
+        () -> {
+          try {
+            server.leftovers().quarantine(server.streams(), Slots.all());
+          } catch (IOException e) {
+            throw new UncheckedIOException(e);
+          }
+        },
+        task -> Thread.ofPlatform().daemon().name("hydrion-quarantine").start(task));
   }
 
   @Override

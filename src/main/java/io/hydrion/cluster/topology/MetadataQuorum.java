@@ -26,6 +26,11 @@ public interface MetadataQuorum extends AutoCloseable {
   /** Lets a starting node update {@link #lastKnown} from other nodes. Blocks briefly. */
   default void fetchSharedState() {}
 
+  /** Whether this node may have started with users that its cluster has changed since. */
+  default boolean mayHaveOldUsers() {
+    return false;
+  }
+
   /** Waits until all nodes that answer promptly have applied and saved this node's topology. */
   default void saveEverywhere() {}
 
@@ -70,6 +75,11 @@ public interface MetadataQuorum extends AutoCloseable {
 
     /** Whether this node refuses writes because of its disk, or would as a primary. */
     boolean refusesWrites();
+
+    /** Quarantines all events of this node in the background, if it has any. */
+    default CompletableFuture<Void> quarantineEvents() {
+      return CompletableFuture.completedFuture(null);
+    }
   }
 
   /** Sets the handler for requests from other nodes. */

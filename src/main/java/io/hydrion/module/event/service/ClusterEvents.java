@@ -32,6 +32,9 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
 
   private static final long ANSWER_MILLIS = 15_000;
 
+  /** The cluster version from which a node drops its earlier copy of the streams that it takes. */
+  private static final int DROPPING_VERSION = 2;
+
   private final EventService events;
   private final Supplier<@Nullable SlotMigrations> migrations;
   private final Cluster cluster;
@@ -84,6 +87,18 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
   @Override
   public boolean serves(byte[] stream) {
     return cluster.serves(slot(stream));
+  }
+
+  /**
+   * Not while the stream is arriving, or while only its deletion would cancel the copy that an
+   * earlier owner may have.
+   */
+  @Override
+  public boolean mayForget(byte[] stream) {
+    Topology topology = cluster.view().topology();
+    return isReplicationGroup
+        || (topology.version() >= DROPPING_VERSION
+            && !topology.copies(cluster.id()).incoming().get(slot(stream)));
   }
 
   @Override
@@ -185,8 +200,16 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
 
   @Override
   public Export export(BitSet slots, Sink to, BooleanSupplier isAborted) throws IOException {
+    EventStore store = events.exists() ? events.store() : null;
+    BooleanSupplier isIntact =
+        store == null ? () -> true : new StoreReplication(store).watchErasures();
     long[] next = {firstPosition(slots)};
-    return () -> next[0] = scan(next[0], slots, to::accept);
+    return () -> {
+      next[0] = scan(next[0], slots, to::accept);
+      if (!isIntact.getAsBoolean()) {
+        throw new IOException("the events were purged while they were moved");
+      }
+    };
   }
 
   /**
