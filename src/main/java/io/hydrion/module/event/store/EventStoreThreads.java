@@ -18,6 +18,8 @@ import org.slf4j.LoggerFactory;
  */
 record EventStoreThreads(
     Executor acknowledgements, Executor syncs, Executor maintenance, Executor deliveries) {
+  private static final ThreadLocal<Boolean> IS_MARKED = ThreadLocal.withInitial(() -> false);
+
   private static final Logger LOG = LoggerFactory.getLogger(EventStoreThreads.class);
 
   /** A background task that does disk I/O. */
@@ -38,22 +40,19 @@ record EventStoreThreads(
     return Executors.newSingleThreadExecutor(task -> newThread(name, task));
   }
 
-  /** A thread that runs the callbacks of a store's futures, and that its closing waits for. */
-  private static final class StoreThread extends Thread {
-    StoreThread(String name, Runnable task) {
-      super(task, name);
-    }
-  }
-
+  /** Creates a thread that runs the callbacks of a store's futures, and that closing waits for. */
   static Thread newThread(String name, Runnable task) {
-    Thread thread = new StoreThread(name, task);
-    thread.setDaemon(true);
-    return thread;
+    Runnable marked =
+        () -> {
+          IS_MARKED.set(true);
+          task.run();
+        };
+    return Thread.ofPlatform().daemon().name(name).factory().newThread(marked);
   }
 
   /** Whether the current thread comes from {@link #newThread}. */
   static boolean isCurrent() {
-    return Thread.currentThread() instanceof StoreThread;
+    return IS_MARKED.get();
   }
 
   /** Runs all tasks on the appender's thread; for tests. */
