@@ -1,10 +1,14 @@
 package io.hydrion.command;
 
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ValueType;
+import io.hydrion.util.SeededHash;
 import io.hydrion.util.text.DoubleText;
 import java.nio.ByteBuffer;
 
@@ -26,11 +30,22 @@ public final class ElementScan {
     Walk walk(Entry entry);
   }
 
+  /*
+   * Each server has its own order of elements. In a cluster, a key can change its server between two
+   * pages, so a primary puts its mark above a cursor's position, and starts over at that of another
+   * one. Replicas have no mark, or a client that takes turns among them would never finish. A cursor
+   * still has at most 14 digits, which Lua prints exactly.
+   */
+  private static final int MARK_SHIFT = 30;
+  private static final int MARKS = (1 << 16) - 1;
+
+  private final Request request;
   private final ScanOptions options;
   private final BulkList found;
   private long visited;
 
   private ElementScan(Request request, ScanOptions options) {
+    this.request = request;
     found = new BulkList(request);
     this.options = options;
   }
@@ -59,6 +74,14 @@ public final class ElementScan {
 
   private void run(RespWriter out, Walk walk) {
     long cursor = options.cursor();
+    long mark = 0;
+    if (request.settings().get(CLUSTER_ENABLED)) {
+      boolean isReplica =
+          (request.worker().context().flags().restrictions() & ServerFlags.REPLICA) != 0;
+      mark = isReplica ? 0 : 1 + Math.floorMod(SeededHash.of(request.keyspace().seed()), MARKS);
+      long given = cursor >>> MARK_SHIFT;
+      cursor = isReplica || given == 0 || given == mark ? cursor - (given << MARK_SHIFT) : 0;
+    }
     do {
       cursor = walk.step(cursor, this);
     } while (cursor != 0
@@ -66,7 +89,7 @@ public final class ElementScan {
         && found.bytes() < ScanOptions.REPLY_BYTES
         && !found.isFull());
     found.requireWhole();
-    reply(out, cursor, found);
+    reply(out, cursor == 0 ? 0 : mark << MARK_SHIFT | cursor, found);
   }
 
   private static void reply(RespWriter out, long cursor, BulkList found) {

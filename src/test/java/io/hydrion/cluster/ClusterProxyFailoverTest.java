@@ -305,6 +305,12 @@ class ClusterProxyFailoverTest extends TwoNodes {
   }
 
   @Test
+  void splitWriteWithAMissingValue_writesNothing() {
+    assertThat(call(first, "MSET a 1 b 2 c")).contains("wrong number of arguments for 'mset'");
+    assertThat(call(first, "EXISTS a b")).isEqualTo("0");
+  }
+
+  @Test
   void queryOfAllShards_isRepeated() throws IOException {
     try (ScriptedOwner node = new ScriptedOwner()) {
       send("TS.QUERYINDEX l=v");

@@ -339,6 +339,35 @@ class ClusterQuarantineTest extends TwoNodes {
   }
 
   @Test
+  void primaryWithEvents_isResetOnlyOnceItHasGivenThemUp() throws Exception {
+    call(first, "EVENT.APPEND {b}s precious");
+    assertThat(call(first, "CLUSTER RESET")).contains("containing events");
+    assertThat(call(first, "EVENT.READ {b}s")).contains("precious");
+
+    assertThat(call(first, "CLUSTER FLUSHSLOTS")).isEqualTo("OK");
+    assertThat(call(first, "CLUSTER RESET")).isEqualTo("OK");
+    assertThat(eventFiles(first).getFirst())
+        .content(StandardCharsets.ISO_8859_1)
+        .contains("precious");
+  }
+
+  @Test
+  void nodeThatIsReset_showsNoEventsThatHaveMovedAway() throws Exception {
+    call(first, "EVENT.APPEND {b}s deleted");
+    startMove("b", first, second);
+    awaitReply(first, "CLUSTER MOVES", "slots_leaving:0", "done:1");
+    call(second, "EVENT.DELETE {b}s");
+
+    assertThat(call(first, "CLUSTER RESET")).isEqualTo("OK");
+    call(second, "CLUSTER DELSLOTS " + slot("b"));
+    awaitReply(first, "CLUSTER ADDSLOTS " + slot("b"), "OK");
+
+    call(first, "CONFIG SET cluster-require-full-coverage no");
+    awaitReply(first, "EVENT.READ {b}s", "[]");
+    assertThat(eventFiles(first)).hasSize(1);
+  }
+
+  @Test
   void replicaOfAFailedPrimary_quarantinesItsKeysWhenItIsReset() throws Exception {
     call(first, "SET b 1");
     Hydrion replica = replicaOf(first, Map.of());

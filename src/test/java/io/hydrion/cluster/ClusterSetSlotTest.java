@@ -9,11 +9,13 @@ import io.hydrion.engine.EngineParts;
 import io.hydrion.util.Slots;
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Protocol;
+import redis.clients.jedis.resps.ScanResult;
 
 /** Tests CLUSTER SETSLOT, and the slots that it has left half moved in earlier builds. */
 class ClusterSetSlotTest extends TwoNodes {
@@ -71,6 +73,20 @@ class ClusterSetSlotTest extends TwoNodes {
         .endsWith("is already busy");
 
     assertThat(call(first, "GET b")).isEqualTo("1");
+  }
+
+  @Test
+  void scanOfAHash_startsOver_atTheCursorOfAnotherPrimary() {
+    try (Jedis client = direct(first)) {
+      client.eval("for i = 1, 2000 do redis.call('hset', KEYS[1], i, i) end", 1, "b");
+      ScanResult<Map.Entry<String, String>> start = client.hscan("b", "0");
+      // Servers in tests share their hash seed, so the other one's mark is made up.
+      String foreign = Long.toString(Long.parseLong(start.getCursor()) + (1L << 30));
+
+      assertThat(client.hscan("b", start.getCursor()).getResult())
+          .doesNotContainAnyElementsOf(start.getResult());
+      assertThat(client.hscan("b", foreign).getResult()).isEqualTo(start.getResult());
+    }
   }
 
   @Test

@@ -66,6 +66,8 @@ import org.slf4j.LoggerFactory;
  * request of an unknown kind fails, and the connection stays.
  */
 public final class ClusterBus implements AutoCloseable {
+  public static final String STARTING = "the node is still starting";
+
   private static final Logger LOG = LoggerFactory.getLogger(ClusterBus.class);
 
   // Fits a page of events that ends with a maximum-size event.
@@ -482,7 +484,7 @@ public final class ClusterBus implements AutoCloseable {
         CompletableFuture<byte[]> body = body(frame);
         CompletableFuture<byte[]> answer =
             service == null
-                ? CompletableFuture.failedFuture(new IOException("not served here: " + kind))
+                ? CompletableFuture.failedFuture(new IOException(STARTING))
                 : body.isCompletedExceptionally() ? body : service.answer(sender, body.resultNow());
         if (number != 0) {
           answer.whenComplete(

@@ -119,6 +119,21 @@ public final class Leftovers {
     }
   }
 
+  /** Whether this node has events in its own slots. Blocks. */
+  public boolean ownsEvents() throws IOException {
+    return !server.streams().occupied(cluster.view().topology().slots(cluster.id())).isEmpty();
+  }
+
+  /** Drops the events of a node that has been reset, and so has no slots. Blocks. */
+  public void dropEvents(boolean areCopies) throws IOException {
+    if (!areCopies) {
+      quarantine(server.streams(), Slots.all());
+    }
+    server
+        .streams()
+        .drop(Slots.all(), slot -> !cluster.view().isSelf(cluster.view().topology().owner(slot)));
+  }
+
   /** Drops one kind of contents of slots, for as long as they are leftovers. */
   void drop(SlotContents contents, BitSet slots) throws IOException {
     if (!slots.isEmpty()) {

@@ -11,6 +11,7 @@ import static io.hydrion.config.Directives.SHUTDOWN_TIMEOUT;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.NodeProblems;
+import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.controller.Placement;
 import io.hydrion.cluster.migration.MigrationMessage.Kind;
 import io.hydrion.cluster.topology.Futures;
@@ -26,7 +27,6 @@ import io.hydrion.util.Slots;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.util.ArrayDeque;
 import java.util.BitSet;
 import java.util.HashMap;
@@ -34,6 +34,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -84,6 +85,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   private static final String BUSY = "too many slots are being migrated";
 
   private static final String NOT_THE_OWNER = "the slots belong to another node";
+  private static final List<String> TEMPORARY =
+      List.of(BUSY, NOT_THE_OWNER, SlotExport.STORES_CHANGED, ClusterBus.STARTING);
 
   /**
    * How long a migration retries temporary refusals, and how long CLUSTER LEAVE waits for a
@@ -342,16 +345,13 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   @Override
-  public CompletableFuture<Void> quarantineEvents() {
-    return CompletableFuture.runAsync(
+  public CompletableFuture<?> quarantineEvents() {
+    return inThread(
+        "hydrion-quarantine",
         () -> {
-          try {
-            server.leftovers().quarantine(server.streams(), Slots.all());
-          } catch (IOException e) {
-            throw new UncheckedIOException(e);
-          }
-        },
-        task -> Thread.ofPlatform().daemon().name("hydrion-quarantine").start(task));
+          server.leftovers().quarantine(server.streams(), Slots.all());
+          return true;
+        });
   }
 
   @Override
@@ -430,9 +430,11 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   private CompletableFuture<byte[]> storesRevision() {
-    return Futures.call(
-        Thread.ofPlatform().daemon().name("hydrion-stores")::start,
-        () -> Bytes.of(cluster.stores().awaitInStep()));
+    return inThread("hydrion-stores", () -> Bytes.of(cluster.stores().awaitInStep()));
+  }
+
+  private static <T> CompletableFuture<T> inThread(String name, Callable<T> task) {
+    return Futures.call(call -> Thread.ofPlatform().daemon().name(name).start(call), task);
   }
 
   /** Whether this node is the primary of any slot. */
@@ -748,7 +750,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       next.run(done.get() == 0);
       return true;
     } catch (IOException e) {
-      if (List.of(BUSY, NOT_THE_OWNER, SlotExport.STORES_CHANGED).contains(OsErrors.reason(e))
+      if (TEMPORARY.contains(OsErrors.reason(e))
           && now() < untilMillis
           && !cluster.isClosed()
           && cluster.owns(cluster.id(), move.slots())) {

@@ -11,6 +11,7 @@ import io.hydrion.memory.Copies;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.OwnedBytes;
+import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
@@ -174,7 +175,12 @@ public final class ScatterGather {
     } else {
       int step = request.command().keyStep();
       int end = request.argc() + request.command().lastKey() + 1;
-      int keys = Math.ceilDiv(end - 1, step);
+      if ((end - 1) % step != 0) {
+        then.accept(
+            OwnedBytes.wrap(Bytes.of("-" + Errors.wrongArity(request.command().name()) + "\r\n")));
+        return;
+      }
+      int keys = (end - 1) / step;
       int[] partOfKey = Copies.make((long) Integer.BYTES * keys, () -> new int[keys]);
       List<Part> parts = split(request, step, end, partOfKey);
       Gathering gathering = new Gathering(parts.size(), partOfKey, then);

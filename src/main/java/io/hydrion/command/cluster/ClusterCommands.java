@@ -764,18 +764,16 @@ public final class ClusterCommands {
       out.error("ERR CLUSTER RESET can't be called with master nodes containing keys");
     } else {
       PrimaryLink link = replication.link();
-      boolean hasOnlyCopy =
-          !isPrimary
-              && request.keyspace().size() > 0
-              && !(link != null && link.isUp() && cluster.isUp());
+      boolean isCopy = !isPrimary && link != null && link.isUp() && cluster.isUp();
+      boolean savesKeys = !isPrimary && !isCopy && request.keyspace().size() > 0;
       CompletableFuture<@Nullable String> error = new CompletableFuture<>();
       CommandHandler then = (reset, reply) -> endReset(reset, error.join(), isPrimary, reply);
       if (request.suspension().mayBlock()) {
         request
             .suspension()
-            .await(() -> error.complete(reset(cluster, view, isHard, hasOnlyCopy)), then);
+            .await(() -> error.complete(reset(cluster, view, isHard, isCopy, savesKeys)), then);
       } else {
-        error.complete(reset(cluster, view, isHard, hasOnlyCopy));
+        error.complete(reset(cluster, view, isHard, isCopy, savesKeys));
         then.handle(request, out);
       }
     }
@@ -784,19 +782,26 @@ public final class ClusterCommands {
   /**
    * Performs CLUSTER RESET.
    *
-   * @param hasOnlyCopy whether this node is a replica with keys whose primary may be gone, so that
-   *     the keys must be quarantined first
+   * @param isCopy whether this node is a replica whose primary is running
+   * @param savesKeys whether it has keys that must be quarantined first
    */
   private @Nullable String reset(
-      Cluster cluster, TopologyView view, boolean isHard, boolean hasOnlyCopy) {
+      Cluster cluster, TopologyView view, boolean isHard, boolean isCopy, boolean savesKeys) {
     try {
-      if (hasOnlyCopy) {
+      if (moves().leftovers().ownsEvents()) {
+        return "ERR CLUSTER RESET can't be called with master nodes containing events; use CLUSTER"
+            + " LEAVE first, or CLUSTER FLUSHSLOTS to give them up";
+      } else if (savesKeys) {
         replication.quarantine().save("reset", null, nothing -> {}, cluster::isClosed);
       }
+      String error = cluster.membership().reset(view, isHard);
+      if (error == null) {
+        moves().leftovers().dropEvents(isCopy);
+      }
+      return error;
     } catch (IOException e) {
-      return "ERR The keys of this replica cannot be quarantined: " + OsErrors.text(e);
+      return "ERR The data of this node cannot be quarantined or dropped: " + OsErrors.text(e);
     }
-    return cluster.membership().reset(view, isHard);
   }
 
   private static void endReset(
