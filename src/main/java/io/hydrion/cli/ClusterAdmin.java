@@ -335,7 +335,10 @@ public final class ClusterAdmin extends Tool {
           moves(fields(node.call("CLUSTER", "MOVES")), byId),
           fields(node.call("CLUSTER", "INFO")));
     } catch (IOException e) {
-      return String.valueOf(e.getMessage()).startsWith("LOADING") ? Details.LOADING : null;
+      // A node that has yet to hear from its cluster refuses the login, but it is running.
+      return String.valueOf(e.getMessage()).matches("(?s)LOADING.*|.*CLUSTERDOWN.*")
+          ? Details.LOADING
+          : null;
     }
   }
 

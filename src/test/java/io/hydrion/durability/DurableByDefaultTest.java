@@ -49,6 +49,14 @@ class DurableByDefaultTest {
     return run(server, "EVENT.ACK g worker " + position);
   }
 
+  @Test
+  void acknowledgement_forAMissingGroup_leavesTheLogOff() {
+    try (Hydrion server = start()) {
+      assertThat(run(server, "EVENT.ACK missing worker 1")).contains("NOGROUP");
+      assertThat(run(server, "INFO persistence")).contains("aof_enabled:0");
+    }
+  }
+
   private static void createGroup(Hydrion server) {
     run(server, "EVENT.APPEND s a EVENT b EVENT c");
     run(server, "EVENT.GROUP CREATE g");

@@ -189,7 +189,7 @@ public final class SimulatedSockets {
       String sender, String recipient, Kind kind, byte[] question) {
     ClusterBus.PeerService service = id.startsWith(recipient) ? services.get(kind) : null;
     return service == null
-        ? CompletableFuture.failedFuture(new IOException("not served here: " + kind))
+        ? CompletableFuture.failedFuture(new IOException(ClusterBus.STARTING))
         : service.answer(sender, question);
   }
 

@@ -210,7 +210,7 @@ public final class ConnectionCommands {
       throw new CommandError(
           "RATELIMIT too many failed logins from this address, retry outside a transaction");
     }
-    String refusal = users(request).loginRefusal(session.addresses().isLoopback());
+    String refusal = users(request).loginRefusal(session.addresses().isSameMachine());
     if (refusal != null && !name.equals(Users.NODE)) {
       throw new CommandError(refusal);
     }

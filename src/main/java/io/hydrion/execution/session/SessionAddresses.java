@@ -3,6 +3,7 @@ package io.hydrion.execution.session;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Addresses;
 import io.netty.channel.Channel;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.nio.file.Path;
@@ -21,6 +22,12 @@ public record SessionAddresses(String remote, String local, boolean isLoopback, 
   /** Whether the client is connected to this TCP port. Always false for port 0. */
   public boolean isOnPort(int port) {
     return port != 0 && local.endsWith(":" + port);
+  }
+
+  /** Whether the client runs on the server's machine, whichever of its addresses it uses. */
+  public boolean isSameMachine() {
+    InetAddress ip = Addresses.ip(remote);
+    return isLoopback || (ip != null && ip.equals(Addresses.ip(local)));
   }
 
   /** Returns the addresses of a TCP connection. */

@@ -123,7 +123,7 @@ public final class HttpAuthenticator {
     if (given == null && !users.needLogin()) {
       return users.defaultUser();
     }
-    String refusal = users.loginRefusal(HttpClientConnection.of(request).isLoopback());
+    String refusal = users.loginRefusal(HttpClientConnection.of(request).isSameMachine());
     if (given != null && refusal != null) {
       throw new HttpException(503, refusal);
     }

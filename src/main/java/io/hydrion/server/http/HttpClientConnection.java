@@ -251,8 +251,8 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     ctx.fireChannelInactive();
   }
 
-  boolean isLoopback() {
-    return requireNonNull(addresses).isLoopback();
+  boolean isSameMachine() {
+    return requireNonNull(addresses).isSameMachine();
   }
 
   ConnectionMemory memory() {

@@ -284,7 +284,7 @@ class ClusterBusTest {
     b.serve(Kind.VOTE, question -> CompletableFuture.failedFuture(new IOException("no votes")));
 
     assertThatThrownBy(ask(a, b, Kind.VOTE, "")::get).hasMessageContaining("no votes");
-    assertThatThrownBy(ask(a, b, Kind.REPORT, "")::get).hasMessageContaining("not served");
+    assertThatThrownBy(ask(a, b, Kind.REPORT, "")::get).hasMessageContaining("still starting");
     b.close();
     assertThatThrownBy(ask(a, b, Kind.HELLO, "")::get).hasCauseInstanceOf(IOException.class);
   }

@@ -93,6 +93,20 @@ class LiveQueryIsolationTest {
 
   @Test
   @Integration
+  void update_seesItsTableAndAKeyAtOneMoment() {
+    write("TABLE.CREATE orders SCHEMA 1 n I64", "TABLE.INSERT orders ROWS 1 0", "HSET total n 0");
+    String latest = " WHERE n = (SELECT SUM(n) FROM hashes('tot*'))";
+    IntConsumer order =
+        n -> write("MULTI", "TABLE.INSERT orders ROWS 1 " + n, "HSET total n " + n, "EXEC");
+    during(
+        order,
+        () ->
+            assertThat(read("TABLE.SQL", "1", "orders", "UPDATE orders SET n = n" + latest))
+                .isEqualTo("1"));
+  }
+
+  @Test
+  @Integration
   void largeSourceThatIsNamedTwice_hasTheSameRowsBothTimes() {
     for (int i = 0; i < 30; i++) {
       write("HSET a:" + i + " n 0 text " + "x".repeat(100_000));

@@ -198,6 +198,7 @@ final class GroupCommands {
     replyCount(
         request,
         (groups, caller) -> {
+          groups.require(group);
           service.syncKeys();
           return groups.acknowledge(caller, group, consumer, positions);
         });

@@ -491,6 +491,11 @@ public final class EventGroups {
 
   // ---- inspecting
 
+  /** Fails unless a group exists. */
+  public void require(String name) throws IOException {
+    find(name);
+  }
+
   /** Returns up to {@code count} pending or parked events from a position on, in order. */
   public List<PendingEvent> unfinished(
       Caller caller, String name, boolean isParked, long from, int count) throws IOException {

@@ -143,7 +143,7 @@ record PostgresStartup(
       client.session().auth().login(users.defaultUser());
       return;
     }
-    String refusal = users.loginRefusal(client.session().addresses().isLoopback());
+    String refusal = users.loginRefusal(client.session().addresses().isSameMachine());
     if (refusal != null) {
       throw new PostgresException(PostgresException.UNAVAILABLE, refusal);
     }

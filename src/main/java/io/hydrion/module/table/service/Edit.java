@@ -24,8 +24,8 @@ import org.jspecify.annotations.Nullable;
 record Edit(@Nullable String condition, @Nullable Map<String, String> values)
     implements TableChanges.Change {
   @Override
-  public Supplier<TableUpdates.Change> prepare(Request request, TableValue table, Query query) {
-    return () -> of(table.version(), query);
+  public Supplier<TableChanges.Computed> prepare(Request request, TableValue table, Query query) {
+    return () -> new TableChanges.Computed(table, of(table.version(), query));
   }
 
   TableUpdates.Change of(Table table, Query query) {

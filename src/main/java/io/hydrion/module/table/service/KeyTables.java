@@ -31,6 +31,11 @@ final class KeyTables {
   private final Map<String, Table> snapshots = new HashMap<>();
   private final Set<String> included = new HashSet<>();
 
+  /** The name of the first table, which is the one that an UPDATE or DELETE changes. */
+  private String target = "";
+
+  private @Nullable TableValue latestTarget;
+
   KeyTables(Request request, SourceIsolation isolation) {
     keyspace = request.keyspace();
     database = request.db().index();
@@ -39,6 +44,7 @@ final class KeyTables {
 
   /** Adds the handler's snapshots. Those whose names are not UTF-8 are not found again. */
   void add(List<Scan> scans) {
+    target = scans.isEmpty() ? target : scans.getFirst().name();
     scans.stream()
         .filter(scan -> scan.name().codePoints().noneMatch(KeyTables::isSurrogate))
         .forEach(scan -> snapshots.put(scan.name(), scan.table()));
@@ -48,54 +54,69 @@ final class KeyTables {
     return Character.getType(codePoint) == Character.SURROGATE;
   }
 
-  private boolean isOfKey(Scan scan) {
-    return scan.table().equals(snapshots.get(scan.name()));
+  /** Returns the name of the key that a scan reads, or null if it reads something else. */
+  private @Nullable String keyOf(Scan scan) {
+    String name = scan.name().equals(SqlRows.NUMBERED) ? target : scan.name();
+    return scan.table().equals(snapshots.get(name)) ? name : null;
   }
 
   /** Adds the keys of a plan's tables to those that are isolated. */
   void include(Plan plan) {
     for (Plan node : plan.nodes()) {
-      if (node instanceof Scan scan && isOfKey(scan) && included.add(scan.name())) {
-        isolation.include(Glob.escape(Bytes.utf8(scan.name())));
+      String key = node instanceof Scan scan ? keyOf(scan) : null;
+      if (key != null && included.add(key)) {
+        isolation.include(Glob.escape(Bytes.utf8(key)));
       }
     }
   }
 
   /** Returns a plan that reads the current rows of its tables. */
   Plan refresh(Plan plan) {
-    Map<String, Table> current = new HashMap<>();
-    return plan.replaceScans(
-        scan -> {
-          if (!isOfKey(scan)) {
-            return scan;
-          }
-          Table table = current.computeIfAbsent(scan.name(), any -> current(scan));
-          return new Scan(scan.name(), table, table.schema(), scan.filter());
-        });
+    Map<String, TableValue> current = new HashMap<>();
+    Plan fresh =
+        plan.replaceScans(
+            scan -> {
+              String key = keyOf(scan);
+              if (key == null) {
+                return scan;
+              }
+              Table table =
+                  current.computeIfAbsent(key, any -> current(key, scan.table())).version();
+              return key.equals(scan.name())
+                  ? new Scan(key, table, table.schema(), scan.filter())
+                  : SqlRows.numbered(table, scan.filter());
+            });
+    latestTarget = current.get(target);
+    return fresh;
   }
 
-  private Table current(Scan scan) {
-    byte[] name = Bytes.utf8(scan.name());
-    Entry key = new Entry().key(name, 0, name.length, keyspace.seed());
-    AtomicReference<@Nullable Table> found = new AtomicReference<>();
+  /** The first table as {@link #refresh} has last read it; null if it has not. */
+  @Nullable TableValue latestTarget() {
+    return latestTarget;
+  }
+
+  private TableValue current(String name, Table planned) {
+    byte[] bytes = Bytes.utf8(name);
+    Entry key = new Entry().key(bytes, 0, bytes.length, keyspace.seed());
+    AtomicReference<@Nullable TableValue> found = new AtomicReference<>();
     keyspace.underLock(key.slot(), () -> found.set(find(key)));
     isolation.noteRead(key.slot(), key.slot() + 1);
-    Table table = found.get();
-    if (table == null || !new Scan(scan.name(), table).fields().equals(scan.fields())) {
+    TableValue table = found.get();
+    if (table == null
+        || !new Scan(name, table.version()).fields().equals(new Scan(name, planned).fields())) {
       throw new CommandError("TRYAGAIN A table has been dropped or altered during the query");
     }
     return table;
   }
 
-  private @Nullable Table find(Entry key) {
+  private @Nullable TableValue find(Entry key) {
     Partition partition = keyspace.shardOfSlot(key.slot()).partition(database);
     Entry record = partition == null ? null : partition.peek(key);
-    AtomicReference<@Nullable Table> table = new AtomicReference<>();
+    AtomicReference<@Nullable TableValue> table = new AtomicReference<>();
     if (partition != null && record != null && record.type() == ValueType.OBJECT) {
       partition.withValue(
           record,
-          (in, whole) ->
-              table.set(in.object(whole) instanceof TableValue value ? value.version() : null));
+          (in, whole) -> table.set(in.object(whole) instanceof TableValue value ? value : null));
     }
     return table.get();
   }

@@ -64,7 +64,7 @@ final class SqlChanges {
               request,
               (now, table, query) -> {
                 SqlRows rows = command.snapshot(now, table);
-                return () -> rows.changed(update);
+                return () -> rows.changed(update, table);
               },
               true,
               command.query);

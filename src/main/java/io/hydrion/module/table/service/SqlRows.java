@@ -25,6 +25,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.StringJoiner;
 import java.util.function.Function;
 import java.util.stream.IntStream;
@@ -35,7 +36,7 @@ final class SqlRows {
    * The internal name under which a generated query reads the target table with its row numbers. It
    * cannot clash with a key name.
    */
-  private static final String NUMBERED = Column.ROW_NUMBER.name();
+  static final String NUMBERED = Column.ROW_NUMBER.name();
 
   /**
    * The rows of VALUES are added in batches, which end when their expressions have this many
@@ -204,7 +205,13 @@ final class SqlRows {
    * Computes the rows that an UPDATE or DELETE removes from, and inserts into, the table at the
    * command's first key.
    */
-  TableUpdates.Change changed(SqlChange.Update update) {
+  TableChanges.Computed changed(SqlChange.Update update, TableValue table) {
+    TableUpdates.Change rows = changed(update);
+    // A statement that reads live keys has taken a later version of the table.
+    return new TableChanges.Computed(Objects.requireNonNullElse(scope.latestTarget(), table), rows);
+  }
+
+  private TableUpdates.Change changed(SqlChange.Update update) {
     Schema schema = tables.getFirst().schema();
     int width = schema.columns().size();
     Plan plan = matches(update);
@@ -236,12 +243,8 @@ final class SqlRows {
    * row numbers, and the non-constant SET values.
    */
   private Plan matches(SqlChange.Update update) {
-    Table table = tables.getFirst().table();
-    List<Column> columns = new ArrayList<>(table.schema().columns());
-    columns.add(Column.ROW_NUMBER);
-    Schema schema = new Schema(table.schema().version(), table.schema().nextId(), columns);
     List<Plan.Scan> scans = new ArrayList<>(tables);
-    scans.add(new Plan.Scan(NUMBERED, table, schema, Expressions.TRUE));
+    scans.add(numbered(tables.getFirst().table(), Expressions.TRUE));
     List<Fragment> fragments = new ArrayList<>();
     for (Operand value : update.values()) {
       if (value instanceof Fragment fragment) {
@@ -257,6 +260,14 @@ final class SqlRows {
                 update.alias().replace("\"", "\"\""),
                 update.condition().text());
     return planGenerated(new Fragment(text), scans);
+  }
+
+  /** Returns a scan of a table's columns and its row numbers. */
+  static Plan.Scan numbered(Table table, Expression filter) {
+    List<Column> columns = new ArrayList<>(table.schema().columns());
+    columns.add(Column.ROW_NUMBER);
+    Schema schema = new Schema(table.schema().version(), table.schema().nextId(), columns);
+    return new Plan.Scan(NUMBERED, table, schema, filter);
   }
 
   private long[] rowNumbers(Result result) {

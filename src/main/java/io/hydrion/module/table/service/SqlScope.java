@@ -398,6 +398,11 @@ final class SqlScope {
     return engine.apply(replace(Objects.requireNonNull(current.get()), loaded));
   }
 
+  /** See {@link KeyTables#latestTarget}. */
+  @Nullable TableValue latestTarget() {
+    return keyTables.latestTarget();
+  }
+
   /**
    * Counts, up to two, how often a plan may scan a table. A shared subplan counts for each use,
    * because the optimizer may compute it again.

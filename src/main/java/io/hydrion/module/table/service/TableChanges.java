@@ -342,14 +342,18 @@ final class TableChanges {
      * Captures the change's inputs under the command's locks, and returns a computation that runs
      * without the locks.
      */
-    Supplier<TableUpdates.Change> prepare(Request request, TableValue table, Query query);
+    Supplier<Computed> prepare(Request request, TableValue table, Query query);
   }
+
+  /** The changed rows, and the version of the table that they refer to. */
+  record Computed(TableValue base, TableUpdates.Change rows) {}
 
   /**
    * A computed row change: its change record, and optionally a compacted table to store instead of
    * applying the record.
    */
-  private record Changed(Part part, long rows, boolean isUpdate, Optional<Built> remainder) {}
+  private record Changed(
+      TableValue base, Part part, long rows, boolean isUpdate, Optional<Built> remainder) {}
 
   void delete(Request request, RespWriter out) {
     if (request.argc() != 4 || !request.is(2, "where")) {
@@ -392,26 +396,28 @@ final class TableChanges {
       compact(request, table, query, (again, to) -> change(again, change, false, query));
       return;
     }
-    Supplier<TableUpdates.Change> work = change.prepare(request, table, query);
+    Supplier<Computed> work = change.prepare(request, table, query);
     tables.await(
         request,
         query,
         () -> {
-          TableUpdates.Change rows = work.get();
+          Computed computed = work.get();
+          TableUpdates.Change rows = computed.rows;
           return new Changed(
-              table.decode(TableLog.change(rows.deleted(), rows.inserted())),
+              computed.base,
+              computed.base.decode(TableLog.change(rows.deleted(), rows.inserted())),
               rows.deleted().length,
               rows.inserted().size() > 0,
-              remainder(table, rows, query));
+              remainder(computed.base, rows, query));
         },
         (again, to, changed) -> {
           TableValue now = find(again);
-          if (!now.hasOnlyGrownSince(table)) {
+          if (!now.hasOnlyGrownSince(table) || !now.hasOnlyGrownSince(changed.base)) {
             change(again, change, mayCompact, query);
           } else {
             boolean isReplaced =
                 changed.remainder.isPresent()
-                    && replace(again, table, changed.remainder.get(), query);
+                    && replace(again, changed.base, changed.remainder.get(), query);
             if (changed.isUpdate) {
               applyUpdate(again, now, changed.part);
             } else if (!isReplaced && changed.rows > 0) {

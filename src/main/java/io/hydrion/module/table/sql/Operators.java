@@ -8,6 +8,7 @@ import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.sql.text.TypeNames;
 import io.hydrion.util.Bytes;
+import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -29,6 +30,7 @@ import org.apache.calcite.sql.SqlIntervalQualifier;
 import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlLiteral;
 import org.apache.calcite.sql.SqlNode;
+import org.apache.calcite.sql.SqlNumericLiteral;
 import org.apache.calcite.sql.SqlOperator;
 import org.apache.calcite.sql.SqlOperatorBinding;
 import org.apache.calcite.sql.SqlOperatorTable;
@@ -403,6 +405,17 @@ final class Operators implements SqlOperatorTable {
       SqlTypeNameSpec name = standardName(type.getTypeNameSpec());
       if (name != null) {
         call.setOperand(1, new SqlDataTypeSpec(name, type.getParserPosition()));
+      }
+      // A float is read from its digits, which may be more than a NUMERIC has.
+      if (name != null
+          && Set.of("DOUBLE", "REAL", "FLOAT").contains(name.getTypeName().getSimple())
+          && call.operand(0) instanceof SqlNumericLiteral number
+          && number.isExact()
+          && !number.isInteger()) {
+        call.setOperand(
+            0,
+            SqlLiteral.createCharString(
+                number.getValueAs(BigDecimal.class).toString(), number.getParserPosition()));
       }
     }
     boolean hasUnit = DIFFERENCE.matcher(call.getOperator().getName()).matches();
