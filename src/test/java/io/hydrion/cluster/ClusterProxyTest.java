@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import org.assertj.core.api.InstanceOfAssertFactories;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -243,6 +244,16 @@ class ClusterProxyTest extends TwoNodes {
       List.of("MULTI", "SET a 1", "PUBLISH news x", "EXEC").forEach(line -> call(client, line));
       assertThat(subscriber.getConnection().getMultiBulkReply())
           .containsExactly("message", "news", "x");
+    }
+  }
+
+  @Test
+  void forwardedTransaction_withAnErrorAndABlockingCommand_returnsBothReplies() {
+    try (Jedis client = connect(first)) {
+      List.of("RPUSH a job", "MULTI", "INCR a", "BLPOP a 1").forEach(line -> call(client, line));
+      assertThat(client.sendCommand(Protocol.Command.EXEC))
+          .asInstanceOf(InstanceOfAssertFactories.LIST)
+          .hasSize(2);
     }
   }
 

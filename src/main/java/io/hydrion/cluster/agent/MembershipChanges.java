@@ -214,7 +214,13 @@ final class MembershipChanges {
     } else if (state.membership.isJoining()) {
       if (current.left().contains(state.id) && rejoining.isDone()) {
         local.restoreWeight();
-        rejoining = rejoin().whenCompleteAsync((done, failure) -> {}, state.loop::execute);
+        rejoining =
+            rejoin()
+                .whenCompleteAsync(
+                    (done, failure) ->
+                        LOG.info(
+                            "Rejoining: {}", failure == null ? "accepted" : failure.toString()),
+                    state.loop::execute);
       }
     } else if (isReleased && !state.released().isDone()) {
       state.membership.release(current.nodes().isEmpty());
@@ -230,8 +236,7 @@ final class MembershipChanges {
     if (state.membership.returns()) {
       return proposals.submit(new TopologyChange.Rejoin(state.id, local.info()));
     }
-    // Joining marks this node's events as stale copies, but it may have been removed with its
-    // slots.
+    // Joining marks this node's events as stale copies, but they may be the only ones.
     MetadataQuorum.Service server = state.server;
     return server == null
         ? CompletableFuture.completedFuture(null)

@@ -336,11 +336,17 @@ public final class Proxy {
     return isSharded ? request.slot(argument) : 0;
   }
 
+  /** EXEC has the flags of its commands, but never blocks. */
+  private static boolean mayBlock(Request request) {
+    return request.hasFlag(CommandFlags.BLOCKING)
+        && !request.command().has(CommandFlags.LOCKS_QUEUED);
+  }
+
   private static Kind kind(Request request) {
     CommandSpec command = request.command();
     if (command.watchesKeys()) {
       return Kind.WATCH;
-    } else if (request.hasFlag(CommandFlags.BLOCKING)) {
+    } else if (mayBlock(request)) {
       return Kind.BLOCKING;
     }
     return command.isConstantTime() && request.argc() <= FAST_ARGUMENTS_MAX ? Kind.FAST : Kind.LONG;
@@ -545,8 +551,7 @@ public final class Proxy {
       return place::fill;
     }
     // Only the other node knows whether a command has blocked, and so what a departure means.
-    Runnable cancel =
-        request.hasFlag(CommandFlags.BLOCKING) ? forwarder(session)::abandon : NOTHING_TO_CANCEL;
+    Runnable cancel = mayBlock(request) ? forwarder(session)::abandon : NOTHING_TO_CANCEL;
     return session.suspend(ClientWait.Reason.FORWARDED, cancel)::finish;
   }
 

@@ -77,9 +77,7 @@ public interface MetadataQuorum extends AutoCloseable {
     boolean refusesWrites();
 
     /** Quarantines all events of this node in the background, if it has any. */
-    default CompletableFuture<?> quarantineEvents() {
-      return CompletableFuture.completedFuture(null);
-    }
+    CompletableFuture<?> quarantineEvents();
   }
 
   /** Sets the handler for requests from other nodes. */
