@@ -242,7 +242,7 @@ public final class ScatterGather {
         return false;
       }
     }
-    return true;
+    return newest.epoch() - old.epoch() < 3; // in three changes, a slot can leave and come back
   }
 
   /** The part of a split command that covers the keys of one slot. */
