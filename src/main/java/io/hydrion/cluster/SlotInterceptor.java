@@ -1,6 +1,5 @@
 package io.hydrion.cluster;
 
-
 import io.hydrion.cluster.proxy.Forwarder;
 import io.hydrion.cluster.proxy.Proxy;
 import io.hydrion.cluster.proxy.ScatterGather;

@@ -60,6 +60,7 @@ public final class ClientMemory {
 
   /** A round of evictions visits each client for about as long as it takes to read this much. */
   private static final int MARGIN_BYTES_PER_CLIENT = 1024;
+
   private static final int NAMES_PER_CHECK = 512;
 
   private static final int LOGGED_NAME_MAX = 128;
