@@ -79,6 +79,7 @@
             <include>io/hydrion/cluster/gossip/VirtualTime.java</include>
             <include>io/hydrion/module/table/sql/Duck.java</include>
             <include>io/hydrion/module/table/sql/Tpch.java</include>
+            <include>io/hydrion/testing/TestNodes.java</include>
           </includes>
           <annotationProcessorPaths>
             <path>
