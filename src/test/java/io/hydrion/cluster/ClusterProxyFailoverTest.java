@@ -32,6 +32,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import redis.clients.jedis.Jedis;
 
 /**
  * Tests what a client of the proxy port sees while the node that owns its key fails and is
@@ -131,6 +132,22 @@ class ClusterProxyFailoverTest extends TwoNodes {
     awaitHeldOrAnswered();
     promote(replica);
     assertThat(replies(1)).isEqualTo("[" + reply + "]");
+  }
+
+  @Test
+  void flushThatWaitsForAFailover_runsOnceOnTheOtherNodes() throws IOException {
+    String replica = addReplica();
+    try (Jedis other = new Jedis("127.0.0.1", first.port())) {
+      other.set("b", "old");
+      second.close();
+      send("FLUSHALL");
+      until(() -> !other.exists("b"));
+      other.set("b", "new");
+      authority.propose(new TopologyChange.Configure("")).join();
+      promote(replica);
+      assertThat(replies(1)).isEqualTo("[OK]");
+      assertThat(other.get("b")).isEqualTo("new");
+    }
   }
 
   @Test

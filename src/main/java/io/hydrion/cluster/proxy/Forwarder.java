@@ -28,6 +28,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -101,7 +102,7 @@ public final class Forwarder implements ClusterState.Forwarding {
   /**
    * A command or transaction to forward.
    *
-   * @param node the destination, or its successor after a failover; null for the slot's owner
+   * @param route chooses the destination each time that the call is sent; null: the slot's owner
    * @param isRepeatable whether running it twice is harmless
    * @param count the number of commands
    * @param then receives the reply to the last command
@@ -110,13 +111,13 @@ public final class Forwarder implements ClusterState.Forwarding {
       ForwardedClient caller,
       Kind kind,
       int slot,
-      @Nullable Node node,
+      @Nullable Function<Topology, @Nullable Node> route,
       boolean isRepeatable,
       OwnedBytes commands,
       int count,
       Consumer<OwnedBytes> then) {
     Call with(ForwardedClient otherCaller, OwnedBytes otherCommands) {
-      return new Call(otherCaller, kind, slot, node, isRepeatable, otherCommands, count, then);
+      return new Call(otherCaller, kind, slot, route, isRepeatable, otherCommands, count, then);
     }
 
     long bytes() {
@@ -124,15 +125,7 @@ public final class Forwarder implements ClusterState.Forwarding {
     }
 
     @Nullable Node destination(Topology topology) {
-      return node == null ? topology.owner(slot) : successor(node, topology);
-    }
-
-    /** Returns a node as a later topology has it, or the primary that has replaced it. */
-    static @Nullable Node successor(Node node, Topology topology) {
-      Node current = topology.node(node.id());
-      return node.isPrimary() && current != null && current.primary() != null
-          ? topology.node(current.primary())
-          : current;
+      return route == null ? topology.owner(slot) : route.apply(topology);
     }
   }
 

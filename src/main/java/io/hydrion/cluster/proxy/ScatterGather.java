@@ -72,6 +72,7 @@ public final class ScatterGather {
   private final Merge merge;
   private final boolean isWrite;
   private final Consumer<OwnedBytes> then;
+  private volatile boolean haveSlotsMoved;
 
   private ScatterGather(Forwarder forwarder, Request request, Consumer<OwnedBytes> then) {
     this.forwarder = forwarder;
@@ -205,22 +206,36 @@ public final class ScatterGather {
     List<Call> calls = new ArrayList<>();
     for (Node node : nodes) {
       Consumer<OwnedBytes> part = gathering.part(calls.size());
+      Function<Topology, @Nullable Node> route = now -> successor(node, topology, now);
       calls.add(
-          new Call(caller, Kind.LONG, 0, node, isRepeatable, OwnedBytes.wrap(command), 1, part));
+          new Call(caller, Kind.LONG, 0, route, isRepeatable, OwnedBytes.wrap(command), 1, part));
     }
     forwarder.send(calls, topology);
   }
 
+  /** Returns a node, or the primary that has replaced it, and notes if its slots have changed. */
+  private @Nullable Node successor(Node node, Topology old, Topology now) {
+    Node current = now.node(node.id());
+    if (node.isPrimary() && current != null && current.primary() != null) {
+      current = now.node(current.primary());
+    }
+    if (current == null || !now.slots(current.id()).equals(old.slots(node.id()))) {
+      haveSlotsMoved = true;
+    }
+    return current;
+  }
+
   /**
-   * Runs a command on the keys of all nodes. A node runs it only under the sender's topology, so
-   * each key has been covered once unless slots have moved by the end. It then runs again.
+   * Runs a command on the keys of all nodes. A node runs it only under the topology with which it
+   * was sent, so each key is covered once, unless a part was resent after a move. It then runs
+   * again.
    */
   private void runEverywhere(Topology topology, byte[] command, int round) {
-    List<Node> nodes = topology.slotOwners();
+    haveSlotsMoved = false;
     Consumer<OwnedBytes> end =
         reply -> {
           Topology newest = forwarder.newest();
-          if (reply.array()[0] == '-' || haveSameSlots(nodes, topology, newest)) {
+          if (reply.array()[0] == '-' || !haveSlotsMoved) {
             then.accept(reply);
             return;
           }
@@ -231,18 +246,7 @@ public final class ScatterGather {
             then.accept(OwnedBytes.wrap(Bytes.of("-" + SLOTS_MOVING + "\r\n")));
           }
         };
-    sendToAll(nodes, topology, command, !isWrite, end);
-  }
-
-  /** Whether the nodes, or their successors after a failover, have kept their slots. */
-  private static boolean haveSameSlots(List<Node> nodes, Topology old, Topology newest) {
-    for (Node node : nodes) {
-      Node current = Call.successor(node, newest);
-      if (current == null || !newest.slots(current.id()).equals(old.slots(node.id()))) {
-        return false;
-      }
-    }
-    return newest.epoch() - old.epoch() < 3; // in three changes, a slot can leave and come back
+    sendToAll(topology.slotOwners(), topology, command, !isWrite, end);
   }
 
   /** The part of a split command that covers the keys of one slot. */
