@@ -66,6 +66,14 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       return false;
     }
 
+    /**
+     * Returns whether the owner's connection has been evicted. Its calls must not run then, because
+     * their replies would no longer be counted.
+     */
+    default boolean isCutOff() {
+      return false;
+    }
+
     /** The server has closed the client. */
     default void closed() {}
   }
@@ -232,6 +240,9 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   /** Runs calls until one has to wait or none are left. */
   private void run() {
     for (Call call; !isSuspended && (call = calls.peek()) != null; ) {
+      if (user.isCutOff()) {
+        session.cutOff();
+      }
       if (session.isClosing()) {
         calls.remove();
         fail(call.result);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
+import io.hydrion.protocol.RespWriter;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import org.junit.jupiter.api.Test;
@@ -22,5 +23,26 @@ class LocalConnectionTest {
     server.close();
 
     assertThat(backend.context().sessions().size()).isZero();
+  }
+
+  @Test
+  void callsOfAnEvictedConnection_doNotRun() {
+    LocalConnection.User evicted =
+        new LocalConnection.User() {
+          @Override
+          public void send(byte[] messages) {}
+
+          @Override
+          public boolean isCutOff() {
+            return true;
+          }
+        };
+    try (Hydrion server = Hydrion.start()) {
+      Backend backend = TestServers.backend(server);
+      LocalConnection connection =
+          new LocalConnection(
+              backend, backend.newWorker(), Runnable::run, "a:0", "b:0", true, evicted);
+      assertThat(connection.call(RespWriter.command("PING"))).isCompletedExceptionally();
+    }
   }
 }

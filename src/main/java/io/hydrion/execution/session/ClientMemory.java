@@ -467,7 +467,8 @@ public final class ClientMemory {
 
   /** Adds to the bytes that must be freed, because each round of evictions sorts all clients. */
   private long withMargin(long bytes) {
-    return bytes <= 0 ? 0 : bytes + (long) MARGIN_BYTES_PER_CLIENT * sessions.size();
+    long margin = Math.min((long) MARGIN_BYTES_PER_CLIENT * sessions.size(), share() / 2);
+    return bytes <= 0 ? 0 : bytes + margin;
   }
 
   /**

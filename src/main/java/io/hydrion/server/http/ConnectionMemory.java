@@ -338,10 +338,14 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     }
   }
 
-  /** Closes the body readers and stops memory accounting once the connection has closed. */
-  void release() {
+  /** Closes the body readers once the connection has closed. */
+  void closeReaders() {
     assert socket.executor().inEventLoop();
     List.copyOf(readers.values()).forEach(BodySink::close);
+  }
+
+  /** Stops counting the memory of a connection that has closed. */
+  void release() {
     clients.forget(account);
   }
 

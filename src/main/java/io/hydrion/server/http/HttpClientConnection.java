@@ -246,7 +246,9 @@ public final class HttpClientConnection extends ChannelDuplexHandler
       timeoutCheck.cancel(false);
     }
     if (memory != null) {
-      memory.release();
+      memory.closeReaders();
+      executeLater(
+          memory::release); // after the tasks that close the sessions, and free their calls
     }
     ctx.fireChannelInactive();
   }
@@ -526,6 +528,11 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   @Override
   public boolean isBusy() {
     return hasRequests;
+  }
+
+  @Override
+  public boolean isCutOff() {
+    return memory != null && memory.isCutOff();
   }
 
   /**

@@ -316,6 +316,15 @@ class ClientMemoryTest {
   }
 
   @Test
+  void manyIdleClients_doNotCauseSmallOnesToBeClosed() {
+    limitWork(10 * MB);
+    Stream.generate(() -> new Client(0)).limit(3000).forEach(client -> {});
+    List<Client> small = Stream.generate(() -> new Client(KB)).limit(1000).toList();
+    assertThat(new Client(20 * MB).closed).isTrue();
+    assertThat(small).noneMatch(client -> client.closed);
+  }
+
+  @Test
   void slowReaders_areClosedBeforeALargerClientThatIsSendingAValue() {
     limitWork(10 * MB + MB / 2);
     List<Client> readers = Stream.generate(() -> new Client(MB)).limit(9).toList();
