@@ -60,9 +60,25 @@ final class TransactionAdmission {
       if (needsKeys && !exec.isReplaying()) {
         stored += new TransactionAdmission(exec).examine(transaction);
       }
-      exec.memory().admitTransaction(transaction, stored);
+      admitEvicting(exec, transaction, stored);
     } catch (NoMemoryException e) {
       throw exec.isReplaying() ? e : new CommandError(Errors.execAborted(Errors.of(e)));
+    }
+  }
+
+  /** A short command such as SETRANGE may store far more than a cache has evicted for it. */
+  private static void admitEvicting(Request exec, Transaction transaction, long stored) {
+    RequestMemory memory = exec.memory();
+    while (true) {
+      try {
+        memory.admitTransaction(transaction, stored);
+        return;
+      } catch (NoMemoryException e) {
+        long missing = e.bytes() - exec.keyspace().slabs().availableBytes();
+        if (exec.isReplaying() || !memory.isShortOfFreeMemory(e) || !memory.reclaim(missing)) {
+          throw e;
+        }
+      }
     }
   }
 
