@@ -351,7 +351,8 @@ public final class MemoryBudget implements AutoCloseable {
 
   /** Returns the headroom that the garbage collector needs for data stored on the heap. */
   private long collectorBytes() {
-    return slabs.objectBytes() / 100 * COLLECTOR_PERCENT + slabs.paddingBytes();
+    long heapBytes = slabs.objectBytes() + sampled.get(Part.DATABASES.ordinal());
+    return heapBytes / 100 * COLLECTOR_PERCENT + slabs.paddingBytes();
   }
 
   /** The limit of the data: maxmemory, or less when the machine has less. */

@@ -369,15 +369,16 @@ public final class Keyspace {
   }
 
   /**
-   * The bytes of the per-slot arrays of all partitions, in excess of what 16 databases would need.
-   * Any thread may call it.
+   * The fixed overhead of all partitions, in excess of what 16 databases would need. Any thread may
+   * call it.
    */
   public long databaseOverhead() {
-    long slots = -16L * Slots.COUNT;
+    long bytes = 0;
     for (Shard shard : shards) {
-      slots += (long) shard.partitionCount() * shard.slots();
+      long each = Partition.BASE_BYTES + (long) shard.slots() * Partition.BYTES_PER_SLOT;
+      bytes += (shard.partitionCount() - 16) * each;
     }
-    return Math.max(0, slots) * Partition.BYTES_PER_SLOT;
+    return Math.max(0, bytes);
   }
 
   /** The bytes used by the hash tables that index the keys. Any thread may call it. */
