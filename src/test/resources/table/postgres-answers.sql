@@ -46,6 +46,49 @@ DROP TABLE saved
 SELECT 1 UNION SELECT '01' -- refused
 SELECT id / 2 FROM t JOIN (SELECT 1.0 AS id) one USING (id) -- refused
 
+-- Exact decimals
+CREATE TABLE d (price NUMERIC(9,2), a NUMERIC(9,0), b NUMERIC(9,0), x BIGINT, s SMALLINT, n NUMERIC, w NUMERIC(38,2), f FLOAT8)
+INSERT INTO d VALUES (4.35, 23, 40, 9223372036854775807, 32767, 1.50, 123456789012345678901234567890123456.785, '-0'), (4.35, 1, 3, 9007199254740993, -32768, 1.5, -0.005, '-0'), (NULL, 1, 8, 1, 1, 'NaN', 1e30, NULL)
+SELECT * FROM d
+SELECT floor(avg(price) * 100), max(round(a / b * 100)), sum(x), sum(x) / 2, avg(x), sum(w), sum(n), count(DISTINCT n), count(DISTINCT (n, 1)) FROM d
+SELECT min(f)::text, max(f)::text, sum(f)::text, avg(f)::text, (percentile_disc(0.5) WITHIN GROUP (ORDER BY f))::text FROM d
+SELECT f::text, count(*) FROM d GROUP BY f
+SELECT price * 1.0, price + 0.000, 1.00 * a, x * 1.5, x > 0.5, x + 99999999999999999999, CASE WHEN a > 1 THEN price ELSE 0 END, coalesce(price, 1.5000), greatest(price, 10) FROM d
+SELECT v, v / 3 FROM (VALUES (1), (1.5), (2.250)) t (v) UNION ALL SELECT 0.10, 7
+SELECT 1e-30, 1.50e1, 0.1234567890123456789012345678901234567890, 1 / 3.0, 1e40 / 7, 2.5::numeric(40,30), power(1.1, 2), sqrt(2.0), exp(1.0), ln(10.0), log(2, 8), log(100.0), power(0.0, 0), power(-2.0, 3)
+SELECT n + 1, n / 'Infinity'::numeric, 'Infinity'::numeric - n, n % '-Infinity'::numeric, round(n), sign(n), n > 1e100, n::float8, n = 1.500, n IN (1.5, 7), n = ANY('{1.5000}') FROM d
+SELECT 0.1::real = ANY (ARRAY[0.1, 2.5]), 0.1::real IN (0.1, 2.5), 0.1::real = ANY (ARRAY[0.1::real, 2.5]), 0.1::real <> ALL (ARRAY[0.1, 2.5])
+SELECT id, r = ANY (ARRAY[0.1, 2.5]), p = ANY (ARRAY[0.3, 1.25]), r IN (1e-1, 2) FROM t
+SELECT s + 1, s / 2::smallint, -(s / 2), s::int2 % 7::int2, sum(s) OVER () FROM d
+SELECT extract(epoch FROM ts), extract(epoch FROM day), extract(second FROM ts), floor(extract(epoch FROM ts) / 300) * 300, round(extract(year FROM day), 1) FROM t
+SELECT DATE '2026-01-01' + sum(n) * INTERVAL '1 second' FROM t
+SELECT s + s FROM d -- refused
+SELECT -s FROM d -- refused
+SELECT 32768::smallint -- refused
+SELECT (w * 100)::numeric(38,2) FROM d -- refused
+SELECT sum(x)::bigint FROM d -- refused
+SELECT 1e308::float8 * 10 -- refused
+SELECT 1e308::float8 + 1e308::float8 -- refused
+SELECT 1e308::float8 / 0.1 -- refused
+SELECT 3e38::real + 3e38::real -- refused
+SELECT exp(710::float8) -- refused
+SELECT power(10::float8, 309) -- refused
+SELECT sum(1e308::float8) FROM d -- refused
+SELECT sum(1e308::float8) OVER () FROM d -- refused
+SELECT variance(a * 1e200::float8) FROM d -- refused
+SELECT 1e400::float8 -- refused
+SELECT 1e600 * 1e600 -- refused
+SELECT 1e999999999 -- refused
+SELECT 'Infinity'::float8 * 2, 'Infinity'::float8 + 1e308::float8
+CREATE INDEX ON d (n)
+SELECT a FROM d WHERE n = 1.500
+UPDATE d SET n = price / 3, w = w / 7
+CREATE TABLE kept AS SELECT sum(x) AS total, avg(price) AS mean, sum(n) AS n, sum(w) AS w, 1.5 AS one FROM d
+INSERT INTO kept (one) VALUES (2.25)
+SELECT * FROM kept
+DROP TABLE kept
+DROP TABLE d
+
 -- Names
 WITH "T" AS (SELECT 1 AS id) SELECT id FROM t -- refused
 WITH "Own" AS (SELECT 1 AS id), Other AS (SELECT 2 AS n) SELECT * FROM "Own", OTHER

@@ -91,10 +91,10 @@ final class HashIndex {
         long hash;
         if (values.type().storage() == Type.Storage.BYTES
             && values.pool().length(values.entry(i)) > SHORT_BYTES_MAX) {
-          ofLongStrings = ofLongStrings == null ? new Int2LongOpenHashMap() : ofLongStrings;
+          int row = i; ofLongStrings = ofLongStrings == null ? new Int2LongOpenHashMap() : ofLongStrings;
           hash =
               ofLongStrings.computeIfAbsent(
-                  values.entry(i), (int entry) -> values.pool().hash(entry, seed));
+                  values.entry(i), (int entry) -> values.hash(row, seed));
         } else {
           hash = hash(values, i);
         }
@@ -124,7 +124,7 @@ final class HashIndex {
       case LONG -> mix(values.longs()[row]);
       // Adding 0.0 turns -0.0 into 0.0, and all NaNs map to the same bits.
       case DOUBLE -> mix(Double.doubleToLongBits(values.doubles()[row] + 0.0));
-      case BYTES -> values.pool().hash(values.entry(row), seed);
+      case BYTES -> values.hash(row, seed);
     };
   }
 

@@ -1,5 +1,8 @@
 package io.hydrion.module.table;
 
+import io.hydrion.module.table.expression.Function;
+import io.hydrion.module.table.data.NumericMath;
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.Comparison;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Type.Kind;
@@ -47,8 +50,7 @@ import java.util.Map;
 import java.util.regex.Pattern;
 
 /**
- * A simple reference interpreter that evaluates query plans one row at a time. A value is a Long, a
- * Double, a String with one character per byte, or null.
+ * A simple reference interpreter that evaluates query plans one row at a time. A value is a Long, a Double, a {@link Decimal}, a String with one character per byte, or null.
  */
 public final class Interpreter {
   /** The maximum number of rows that the reference interpreter handles. */
@@ -69,13 +71,28 @@ public final class Interpreter {
     }
   }
 
-  private final Map<Table, List<List<Object>>> tables;
+  /** A NUMERIC, whose scale does not count in comparisons. */
+private record Decimal(BigDecimal value) implements Comparable<Decimal> {
+@Override public int compareTo(Decimal other) { return value.compareTo(other.value); }
+
+@Override public boolean equals(Object other) { return other instanceof Decimal decimal && compareTo(decimal) == 0; }
+
+@Override public int hashCode() { return value.stripTrailingZeros().hashCode(); }
+
+@Override public String toString() { return value.stripTrailingZeros().toPlainString(); }
+}
+
+private final Map<Table, List<List<Object>>> tables;
 
   public Interpreter(Map<Table, List<List<Object>>> tables) {
     this.tables = tables;
   }
 
-  public static Object value(Object stored) {
+  public static Object value(Type type, Object stored) {
+return type.isNumeric() && stored != null ? new Decimal((BigDecimal) Numerics.decode((byte[]) stored)) : value(stored);
+}
+
+public static Object value(Object stored) {
     return stored instanceof byte[] bytes
         ? new String(bytes, StandardCharsets.ISO_8859_1)
         : stored instanceof Double d && d == 0 ? (Object) 0.0 : stored;
@@ -203,7 +220,11 @@ public final class Interpreter {
           double sum = counted.stream().mapToDouble(value -> (Double) value).sum();
           yield average ? sum / counted.size() : sum;
         }
-        BigInteger sum = BigInteger.ZERO;
+        if (type.isNumeric()) {
+BigDecimal total = counted.stream().map(value -> exact(value, type)).reduce(BigDecimal.ZERO, BigDecimal::add);
+yield new Decimal(average ? NumericMath.divide(total, BigDecimal.valueOf(counted.size())) : total);
+}
+BigInteger sum = BigInteger.ZERO;
         for (Object value : counted) {
           sum = sum.add(BigInteger.valueOf((Long) value));
         }
@@ -319,7 +340,7 @@ public final class Interpreter {
   static Object evaluate(Expression e, List<Object> row) {
     return switch (e) {
       case Input input -> row.get(input.column());
-      case Literal literal -> value(literal.value());
+      case Literal literal -> value(literal.type(), literal.value());
       case Compare c -> compare(c, row);
       case And and -> decide(and.terms(), 0L, row);
       case Or or -> decide(or.terms(), 1L, row);
@@ -331,7 +352,7 @@ public final class Interpreter {
       case In in -> {
         Object value = evaluate(in.value(), row);
         List<Object> list = new ArrayList<>();
-        in.list().forEach(one -> list.add(value(one.value())));
+        in.list().forEach(one -> list.add(value(one.type(), one.value())));
         if (value == null || list.contains(value)) {
           yield value == null ? null : (Object) 1L;
         }
@@ -394,7 +415,7 @@ public final class Interpreter {
     return value.longValueExact();
   }
 
-  private static BigDecimal exact(Object value, Type type) {
+  private static BigDecimal exact(Object value, Type type) { if (value instanceof Decimal decimal) { return decimal.value; }
     return value instanceof Double d
         ? BigDecimal.valueOf(d)
         : BigDecimal.valueOf((Long) value, type.scale());
@@ -418,11 +439,9 @@ public final class Interpreter {
           ? Math.floorDiv((Long) value, 86_400_000_000L)
           : (Long) value * 86_400_000_000L;
     }
-    if (from.storage() == Type.Storage.BYTES) {
-      return value;
-    }
+    if (from.isString()) { return value; } else if (to.isNumeric()) { return new Decimal(exact(value, from)); }
     RoundingMode mode =
-        from.isFloat() && !from.equals(Type.NUMERIC) && to.isInteger()
+        from.isFloat() && to.isInteger()
             ? RoundingMode.HALF_EVEN
             : RoundingMode.HALF_UP;
     return fit(exact(value, from).setScale(to.scale(), mode).unscaledValue(), to);
@@ -436,6 +455,7 @@ public final class Interpreter {
     Type first = call.arguments().getFirst().type();
     Object x = a.getFirst();
     Object y = a.getLast();
+if (type.isNumeric()) { return new Decimal(numeric(call, exact(x, first), exact(y, Type.I64))); }
     return switch (call.function()) {
       case ADD, SUBTRACT, MULTIPLY, DIVIDE, CHECKED_DIVIDE, QUOTIENT, MODULO ->
           type.isFloat()
@@ -479,7 +499,24 @@ public final class Interpreter {
     };
   }
 
-  private static boolean like(String text, String pattern) {
+  private static BigDecimal numeric(Call call, BigDecimal x, BigDecimal y) {
+if (y.signum() == 0 && (call.function() == Function.DIVIDE || call.function() == Function.MODULO)) { refuseZero(); }
+return switch (call.function()) {
+case ADD -> x.add(y);
+case SUBTRACT -> x.subtract(y);
+case MULTIPLY -> x.multiply(y);
+case DIVIDE -> NumericMath.divide(x, y);
+case MODULO -> x.remainder(y).setScale(Math.max(x.scale(), y.scale()));
+case NEGATE -> x.negate();
+case ABS -> x.abs();
+case FLOOR -> x.setScale(0, RoundingMode.FLOOR);
+case CEIL -> x.setScale(0, RoundingMode.CEILING);
+case ROUND -> x.setScale(y.intValue(), RoundingMode.HALF_UP);
+default -> throw new IllegalArgumentException(call.function().name());
+};
+}
+
+private static boolean like(String text, String pattern) {
     StringBuilder regex = new StringBuilder();
     for (int i = 0; i < pattern.length(); i++) {
       char c = pattern.charAt(i);

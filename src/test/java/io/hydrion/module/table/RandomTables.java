@@ -1,5 +1,6 @@
 package io.hydrion.module.table;
 
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
@@ -84,9 +85,9 @@ public final class RandomTables {
   static Object value(Type type, int n) {
     return switch (type.kind()) {
       case BOOL -> (long) (n & 1);
-      case I32, I64, DECIMAL -> (long) n;
+      case I16, I32, I64, DECIMAL -> (long) n; case NUMERIC -> Numerics.encode(n, 2);
       // Use multiples of 0.25, so that floating-point sums are exact in any order.
-      case F32, F64, NUMERIC -> n / 4.0;
+      case F32, F64 -> n / 4.0;
       case DATE -> 9000L + n;
       case TIMESTAMP, TIMESTAMPTZ -> (9000L + n) * 86_400_000_000L + (n & 3) * 3_600_000_000L;
       case TEXT, BYTES ->

@@ -1,5 +1,7 @@
 package io.hydrion.module.table.aggregate;
 
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Type;
@@ -13,7 +15,7 @@ public abstract class Accumulator {
   /**
    * Accumulates rows.
    *
-   * @param arguments a vector for each of {@link AggregateCall#arguments}
+   * @param arguments a vector for each of {@link #inputs}
    * @param groups the group of each row; null when there is only one
    * @param known how many groups there are now
    */
@@ -32,21 +34,27 @@ public abstract class Accumulator {
 
   public abstract void release();
 
-  public static Accumulator of(AggregateCall call, Budget memory) {
+  /** Returns what a call's accumulator is given: its arguments, except that integers and DECIMAL values are added up without their cast to NUMERIC. */
+public static List<Expression> inputs(AggregateCall call) {
+boolean isSum = call.kind() == AggregateCall.Kind.SUM || call.kind() == AggregateCall.Kind.AVG;
+return isSum && !call.distinct() ? List.of(Expressions.withoutCastToNumeric(call.required())) : call.arguments();
+}
+
+public static Accumulator of(AggregateCall call, Budget memory) {
     if (call.distinct()
         && call.kind() != AggregateCall.Kind.MIN
         && call.kind() != AggregateCall.Kind.MAX
         && call.kind() != AggregateCall.Kind.SINGLE) {
       return new DistinctAccumulator(call, memory);
     }
-    Type type = call.argument() == null ? Type.I64 : call.argument().type();
+    Type type = call.argument() == null ? Type.I64 : inputs(call).getFirst().type();
     return switch (call.kind()) {
       case COUNT -> new CountAccumulator(memory);
       case SUM, AVG ->
           type.isFloat()
               ? new DoubleSum(call.kind() == AggregateCall.Kind.AVG, memory)
-              : new LongSum(type, call.kind() == AggregateCall.Kind.AVG, memory);
-      case VAR_SAMP, VAR_POP -> new Variance(call.kind() == AggregateCall.Kind.VAR_SAMP, memory);
+              : type.isNumeric() ? new NumericSums(call.kind(), memory) : new LongSum(type, call.kind() == AggregateCall.Kind.AVG, memory);
+      case VAR_SAMP, VAR_POP -> type.isNumeric() ? new NumericSums(call.kind(), memory) : new Variance(call.kind() == AggregateCall.Kind.VAR_SAMP, memory);
       case COVAR_SAMP, COVAR_POP, CORR, REGR_SLOPE, REGR_INTERCEPT, REGR_R2 ->
           new Covariance(call.kind(), memory);
       case ARG_MIN, ARG_MAX -> new ArgMinMax(call, memory);

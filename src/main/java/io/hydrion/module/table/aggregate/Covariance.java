@@ -1,5 +1,6 @@
 package io.hydrion.module.table.aggregate;
 
+import io.hydrion.module.table.data.Doubles;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Vector;
@@ -66,7 +67,8 @@ final class Covariance extends Accumulator {
   }
 
   private void addMeans(int at, double count, double y, double x) {
-    double before = moments[at + COUNT];
+    boolean isFinite = Double.isFinite(y) && Double.isFinite(x) && Double.isFinite(moments[at + MEAN_Y]) && Double.isFinite(moments[at + MEAN_X]);
+double before = moments[at + COUNT];
     double share = count / (before + count);
     double dy = y - moments[at + MEAN_Y];
     double dx = x - moments[at + MEAN_X];
@@ -76,6 +78,9 @@ final class Covariance extends Accumulator {
     moments[at + YY] += before * share * dy * dy;
     moments[at + XX] += before * share * dx * dx;
     moments[at + XY] += before * share * dx * dy;
+if (isFinite && !(Double.isFinite(moments[at + YY]) && Double.isFinite(moments[at + XX]))) {
+throw Doubles.overflow();
+}
   }
 
   @Override

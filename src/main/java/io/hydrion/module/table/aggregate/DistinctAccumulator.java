@@ -1,5 +1,6 @@
 package io.hydrion.module.table.aggregate;
 
+import io.hydrion.module.table.expression.Expression.Input;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Scratch;
@@ -25,7 +26,7 @@ final class DistinctAccumulator extends Accumulator {
 
   DistinctAccumulator(AggregateCall call, Budget memory) {
     Expression argument = Objects.requireNonNull(call.argument());
-    inner = of(AggregateCall.of(call.kind(), argument), memory);
+    inner = of(AggregateCall.of(call.kind(), new Input(0, argument.type())), memory);
     seen = new KeyTable(List.of(Type.I64, argument.type()), memory);
     groups = new ColumnBuilder(Type.I64, memory);
     values = new ColumnBuilder(argument.type(), memory);

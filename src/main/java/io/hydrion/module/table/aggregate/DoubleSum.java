@@ -1,5 +1,6 @@
 package io.hydrion.module.table.aggregate;
 
+import io.hydrion.module.table.data.Doubles;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Vector;
@@ -24,7 +25,10 @@ final class DoubleSum extends Accumulator {
     if (known > sums.length) {
       int length = (int) Math.min(Integer.MAX_VALUE - 8L, Math.max(64, known + known / 2L));
       memory.reserve(8L * (length - sums.length));
-      sums = Arrays.copyOf(sums, length);
+      int old = sums.length;
+sums = Arrays.copyOf(sums, length);
+// As in PostgreSQL, the SUM of -0 is -0, and its average is 0.
+Arrays.fill(sums, old, length, isAverage ? 0.0 : -0.0);
     }
     return sums;
   }
@@ -37,25 +41,22 @@ final class DoubleSum extends Accumulator {
     double[] from = values.doubles();
     boolean[] nulls = values.nulls();
     if (groups == null && nulls == null) {
-      to[0] += sum(from, n);
-      return;
-    }
+      double sum = sum(from, n);
+if (Double.isFinite(sum)) { plus(to, 0, sum); return; } }
     for (int i = 0; i < n; i++) {
       if (nulls == null || !nulls[i]) {
-        to[groups == null ? 0 : groups[i]] += from[i];
-      }
-    }
-  }
+        plus(to, groups == null ? 0 : groups[i], from[i]); } } }
+
+private static void plus(double[] to, int group, double value) {
+to[group] = Doubles.checked(to[group] + value, to[group], value);
+}
 
   /**
    * Sums an array using four independent partial sums, so that each addition need not wait for the
    * previous one.
    */
   private static double sum(double[] from, int n) {
-    double a = 0;
-    double b = 0;
-    double c = 0;
-    double d = 0;
+    double a = -0.0; double b = -0.0; double c = -0.0; double d = -0.0;
     int i = 0;
     for (; i + 4 <= n; i += 4) {
       a += from[i];
@@ -76,7 +77,7 @@ final class DoubleSum extends Accumulator {
     double[] to = reserve(known);
     for (int i = 0; i < Math.min(groups.length, more.sums.length); i++) {
       if (groups[i] >= 0) {
-        to[groups[i]] += more.sums[i];
+        plus(to, groups[i], more.sums[i]);
       }
     }
   }

@@ -29,7 +29,7 @@ public final class KeyHash {
               : switch (key.type().storage()) {
                 case LONG -> key.longs()[row];
                 case DOUBLE -> Doubles.order(key.doubles()[row]);
-                case BYTES -> key.pool().hash(key.entry(row), SEED);
+                case BYTES -> key.hash(row, SEED);
               };
       hash = SeededHash.of(hash ^ value);
     }

@@ -177,8 +177,7 @@ public final class KeyTable {
 
     private void numberKnown(Vector keys, int n, Scratch scratch, int[] numbers, boolean add) {
       if (type.storage() == Type.Storage.BYTES) {
-        numberStrings(keys, n, numbers, add);
-      } else if (add) {
+        numberStrings(keys.first(n).keys(Budget.NONE), n, numbers, add); } else if (add) {
         longs.add(Doubles.order(keys, scratch), n, numbers);
       } else {
         longs.find(Doubles.order(keys, scratch), n, numbers);

@@ -1,5 +1,7 @@
 package io.hydrion.module.table.aggregate;
 
+import java.math.BigDecimal;
+import java.math.BigInteger;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Decimals;
@@ -119,19 +121,18 @@ final class LongSum extends Accumulator {
   public void finish(int known, ColumnBuilder to) {
     long[] sums = low.reserve(known);
     long[] carried = overflowed ? high.reserve(known) : new long[0];
-    long limit =
-        type.kind() == Type.Kind.DECIMAL ? Decimals.power(Type.MAX_PRECISION) - 1 : Long.MAX_VALUE;
     double unit = Decimals.power(type.scale());
     for (int i = 0; i < known; i++) {
       long count = present.get(i);
       long above = overflowed ? carried[i] : 0;
       if (count == 0) {
         to.appendNull();
-      } else if (isAverage) {
+      } else if (to.type().isNumeric()) {
+BigInteger sum = BigInteger.valueOf(above).shiftLeft(Long.SIZE).add(BigInteger.valueOf(sums[i]));
+to.appendValue(NumericSums.encode(new BigDecimal(sum, type.scale()), isAverage, count));
+} else if (isAverage) {
         to.append((above * 0x1p64 + sums[i]) / count / unit);
-      } else if (above != 0
-          || sums[i] > limit
-          || sums[i] < -limit - (limit == Long.MAX_VALUE ? 1 : 0)) {
+      } else if (above != 0 || !to.type().holds(sums[i])) {
         throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error(
             "SUM of %s is out of range for %s", type, to.type());
       } else {

@@ -30,7 +30,7 @@ final class MinMax extends Accumulator {
     present.add(values, groups, n, known);
     long[] to = best.reserve(known);
     Scratch.Mark mark = scratch.mark();
-    long[] from = Doubles.order(values, scratch);
+    long[] from = Doubles.totalOrder(values, scratch);
     scratch.release(mark);
     boolean[] nulls = values.nulls();
     if (groups == null && nulls == null) {

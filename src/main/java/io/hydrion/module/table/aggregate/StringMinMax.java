@@ -9,7 +9,7 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** MIN and MAX of texts and byte strings. */
+/** MIN and MAX of texts, byte strings and NUMERIC values, by their bytes. */
 final class StringMinMax extends Accumulator {
   /** The overhead of an array, including the reference to it. */
   private static final int ARRAY_BYTES = 24;

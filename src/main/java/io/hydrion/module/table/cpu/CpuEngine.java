@@ -75,8 +75,12 @@ public final class CpuEngine {
    *     is exceeded, or a schema has changed
    */
   public static Result execute(Plan plan, Query query) {
-    return new CpuEngine(Optimizer.optimize(plan), query).collect().result();
-  }
+    Speculation speculation = new Speculation(Optimizer.optimize(plan));
+return speculation.run(query, () -> executeAsIs(speculation.plan(), query)); }
+
+static Result executeAsIs(Plan plan, Query query) {
+return new CpuEngine(plan, query).collect().result();
+}
 
   /**
    * Computes a plan's rows like {@link #execute}, but only if it reads so few table rows, as with
@@ -92,7 +96,7 @@ public final class CpuEngine {
       return null;
     }
     query.limitBatches(INLINE_ROWS_MAX);
-    return new CpuEngine(optimized, query).collect().result();
+    return executeAsIs(optimized, query);
   }
 
   /** How many rows a scan reads, after an index or the bounds of row groups have ruled some out. */

@@ -35,7 +35,7 @@ final class Groups implements Stage {
     accumulators = new Accumulator[arguments.length];
     for (int i = 0; i < arguments.length; i++) {
       AggregateCall call = plan.calls().get(i);
-      arguments[i] = call.arguments().stream().map(Evaluator::of).toArray(Evaluator[]::new);
+      arguments[i] = Accumulator.inputs(call).stream().map(Evaluator::of).toArray(Evaluator[]::new);
       accumulators[i] = SortingAccumulator.of(call, worker.query);
     }
     List<Type> types = plan.keys().stream().map(Expression::type).toList();

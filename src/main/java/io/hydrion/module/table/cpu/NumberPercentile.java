@@ -94,7 +94,7 @@ final class NumberPercentile extends Accumulator {
           of[size] = groups[row];
         }
         keys[size++] =
-            inversion ^ (isFloat ? Doubles.order(values.doubles()[row]) : values.longs()[row]);
+            inversion ^ (isFloat ? Doubles.totalOrder(values.doubles()[row]) : values.longs()[row]);
       }
     }
     keep(keys, of, size);

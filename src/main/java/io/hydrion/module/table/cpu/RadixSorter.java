@@ -123,8 +123,7 @@ final class RadixSorter {
   }
 
   /** The rank of each row's string among the distinct strings. */
-  private long[] rank(Vector values) {
-    Budget memory = query.budget();
+  private long[] rank(Vector column) { Budget memory = query.budget(); Budget copy = memory.child(); Vector values = column.keys(copy);
     StringTable distinct = new StringTable(memory);
     memory.reserve(8L * size);
     long[] ranks = new long[size];
@@ -154,7 +153,7 @@ final class RadixSorter {
       ranks[i] = ranks[i] < 0 ? 0 : rank[(int) ranks[i]];
     }
     memory.release(8L * pool.size() + 8L * size);
-    distinct.release();
+    distinct.release(); copy.releaseAll();
     return ranks;
   }
 }

@@ -1,5 +1,6 @@
 package io.hydrion.module.table.data;
 
+import java.math.BigInteger;
 import io.hydrion.util.Bytes;
 import java.math.BigDecimal;
 import java.math.MathContext;
@@ -45,15 +46,10 @@ public final class Decimals {
     return type.equals(Type.F32) ? 6 : 15;
   }
 
-  /**
-   * Returns the decimal that a finite float stands for. As in PostgreSQL, an F32 or F64 keeps only
-   * its {@link #digits}.
-   */
-  public static BigDecimal ofFloat(double value, Type type) {
-    return type.equals(Type.NUMERIC)
-        ? BigDecimal.valueOf(value)
-        : new BigDecimal(value).round(new MathContext(digits(type), RoundingMode.HALF_EVEN));
-  }
+  /** Returns the decimal that a float stands for. As in PostgreSQL, it keeps only its {@link #digits}. */
+public static Number ofFloat(double value, Type type) {
+return Double.isFinite(value) ? new BigDecimal(value).round(new MathContext(digits(type), RoundingMode.HALF_EVEN)).stripTrailingZeros() : value;
+}
 
   /**
    * Returns the double that is nearest to a short, plain number such as {@code -12.50}, several
@@ -88,22 +84,31 @@ public final class Decimals {
     return value >= -(1L << 53) && value <= 1L << 53;
   }
 
-  /** The unscaled value of a number, rounded; fails if it has too many digits. */
-  static long of(BigDecimal value, Type type) {
-    // Check the number of integer digits first: 1e999999999 must not be expanded.
-    long whole = (long) value.precision() - value.scale();
-    if (value.signum() != 0 && whole > type.precision() - type.scale()) {
-      throw tooLarge(value.round(new MathContext(20)).toString(), type);
-    }
-    if (value.signum() == 0 || whole < -type.scale()) {
-      return 0;
-    }
-    long unscaled = value.setScale(type.scale(), RoundingMode.HALF_UP).unscaledValue().longValue();
-    if (Math.abs(unscaled) >= POWERS[type.precision()]) {
-      throw tooLarge(value.toString(), type);
-    }
-    return unscaled;
-  }
+  /** Returns a number as an integer or a DECIMAL stores it, rounded; fails if it is out of range. */
+static long of(Number value, Type type) {
+if (value instanceof BigDecimal number) {
+BigInteger unscaled = round(number, type).unscaledValue();
+if (unscaled.bitLength() < Long.SIZE && type.holds(unscaled.longValue())) {
+return unscaled.longValue();
+}
+}
+throw tooLarge(Numerics.format(value), type);
+}
+
+/** Rounds a number to the scale of an exact type; fails if it then has too many digits. */
+static BigDecimal round(BigDecimal value, Type type) {
+// Check the number of integer digits first: 1e999999999 must not be expanded.
+long whole = Numerics.wholeDigits(value);
+if (value.signum() == 0 || whole < -type.scale()) {
+return BigDecimal.valueOf(0, type.scale());
+}
+int precision = type.isInteger() ? Type.MAX_PRECISION + 1 : type.precision();
+BigDecimal rounded = whole > precision ? null : value.setScale(type.scale(), RoundingMode.HALF_UP);
+if (rounded == null || rounded.precision() > precision) {
+throw tooLarge(value.round(MathContext.DECIMAL128).toString(), type);
+}
+return rounded;
+}
 
   static TableException tooLarge(String value, Type type) {
     return SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("%s is out of range for %s", value, type);

@@ -30,8 +30,8 @@ public final class ValueText {
     switch (to.type().storage()) {
       case LONG -> to.append(parseLong(to.type(), a, off, len));
       case DOUBLE -> to.append(parseDouble(to.type(), a, off, len));
-      case BYTES -> {
-        if (to.type().kind() == Type.Kind.TEXT && !Utf8.isValid(a, off, len)) {
+      case BYTES -> { if (to.type().isNumeric()) { to.appendValue(Numerics.encode(Numerics.parse(to.type(), a, off, len))); return; }
+if (to.type().kind() == Type.Kind.TEXT && !Utf8.isValid(a, off, len)) {
           throw TableException.value("a TEXT must be UTF-8; BYTES may hold anything");
         }
         to.append(a, off, len);
@@ -58,7 +58,7 @@ public final class ValueText {
     checkLength(type, a, off, len);
     return switch (type.kind()) {
       case BOOL -> parseBool(a, off, len);
-      case I32, I64 -> parseInteger(type, a, off, len);
+      case I16, I32, I64 -> parseInteger(type, a, off, len);
       case DECIMAL -> Decimals.parse(a, off, len, type);
       case DATE, TIMESTAMP, TIMESTAMPTZ -> Times.parse(a, off, len, type, TimeSettings.ISO);
       case F32, F64, NUMERIC, TEXT, BYTES -> throw new IllegalArgumentException(type.toString());
@@ -86,9 +86,7 @@ public final class ValueText {
         throw unreadable(a, off, len, type);
       }
     }
-    if (type.kind() == Type.Kind.I32 && value != (int) value) {
-      throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("%d is out of range for I32", value);
-    }
+    if (!type.holds(value)) { throw Decimals.tooLarge(Long.toString(value), type); }
     return value;
   }
 
@@ -143,6 +141,7 @@ public final class ValueText {
 
   /** The text of a value that is not NULL; {@link #append} reads it back. */
   public static byte[] format(Vector values, int row) {
+if (values.type().isNumeric()) { return Bytes.of(Numerics.format(Numerics.get(values, row))); }
     return values.type().storage() == Type.Storage.BYTES
         ? values.pool().get(values.entry(row))
         : Bytes.of(
@@ -153,11 +152,7 @@ public final class ValueText {
 
   /** Writes a float as Java does, with a point, so that a reader of a file infers its type. */
   static String format(Type type, double value) {
-    return switch (type.kind()) {
-      case F32 -> Float.toString((float) value);
-      case NUMERIC -> formatSql(type, value);
-      default -> Double.toString(value);
-    };
+    return type.kind() == Type.Kind.F32 ? Float.toString((float) value) : Double.toString(value);
   }
 
   /**
@@ -165,16 +160,13 @@ public final class ValueText {
    * exponent only if that is below -4 or exceeds the type's precision. A NUMERIC has no exponent.
    */
   public static String formatSql(Type type, double value) {
-    boolean isNumeric = type.equals(Type.NUMERIC);
-    if (!Double.isFinite(value)) {
-      return Double.toString(value);
-    } else if (value == 0) {
-      return isNumeric || 1 / value > 0 ? "0" : "-0";
+    if (type.isNumeric() || !Double.isFinite(value)) {
+      return Numerics.format(Numerics.ofDouble(value)); } else if (value == 0) { return 1 / value > 0 ? "0" : "-0";
     }
     BigDecimal number =
-        new BigDecimal(format(isNumeric ? Type.F64 : type, value)).stripTrailingZeros();
+        new BigDecimal(format(type, value)).stripTrailingZeros();
     int exponent = number.precision() - number.scale() - 1;
-    return isNumeric || (exponent >= -4 && exponent < Decimals.digits(type))
+    return exponent >= -4 && exponent < Decimals.digits(type)
         ? number.toPlainString()
         : String.format(
             Locale.ROOT, "%se%+03d", number.scaleByPowerOfTen(-exponent).toPlainString(), exponent);
@@ -187,7 +179,7 @@ public final class ValueText {
       case DATE -> Times.formatDate(value);
       case TIMESTAMP -> Times.formatTimestamp(value);
       case TIMESTAMPTZ -> Times.formatInstant(value, ZoneOffset.UTC);
-      case I32, I64, F32, F64, NUMERIC, TEXT, BYTES -> Long.toString(value);
+      case I16, I32, I64, F32, F64, NUMERIC, TEXT, BYTES -> Long.toString(value);
     };
   }
 }

@@ -2,6 +2,9 @@ package io.hydrion.module.table.encoding;
 
 import static io.hydrion.module.table.data.TableException.checkFormat;
 
+import io.hydrion.memory.Budget;
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.StringPool;
 import io.hydrion.module.table.data.TableException;
@@ -33,7 +36,13 @@ public final class SegmentCodec {
   /** The encoding tag for doubles and strings that are stored directly, without integer codes. */
   private static final int NONE = 0;
 
-  private SegmentCodec() {}
+  /** The flags in the first word of a segment. */
+private static final int HAS_NULLS = 1;
+
+/** A NUMERIC segment without this flag is of table format 1, and holds doubles. */
+private static final int EXACT = 2;
+
+private SegmentCodec() {}
 
   /** Writes a segment, encoding it first if necessary. */
   public static void write(Segment segment, ByteWriter out) throws IOException {
@@ -51,11 +60,11 @@ public final class SegmentCodec {
           writeStrings(open.values(), needsDictionary, out);
       case OpenSegment open -> write(Segment.encode(open.values()), out);
       case LongSegment longs -> {
-        write(longs.nulls(), out);
+        write(longs.nulls(), false, out);
         write(longs.values(), out);
       }
       case DoubleSegment doubles -> {
-        write(doubles.nulls(), out);
+        write(doubles.nulls(), false, out);
         if (doubles.bits().size() > 0) {
           write(doubles.bits(), out);
         } else {
@@ -65,7 +74,7 @@ public final class SegmentCodec {
         }
       }
       case StringSegment strings -> {
-        write(strings.nulls(), out);
+        write(strings.nulls(), strings.type().isNumeric(), out);
         if (strings.codes().size() > 0) {
           write(strings.codes(), out);
         } else {
@@ -96,7 +105,7 @@ public final class SegmentCodec {
       }
       codes[row] = code;
     }
-    write(NullBits.of(values), out);
+    write(NullBits.of(values), values.type().isNumeric(), out);
     if (n > 0 && (needsDictionary || entries.size() <= StringSegment.dictionaryMax(n))) {
       write(Longs.encode(codes, n), out);
     } else {
@@ -135,8 +144,7 @@ public final class SegmentCodec {
     };
   }
 
-  private static void write(long[] nulls, ByteWriter out) throws IOException {
-    out.write(nulls.length == 0 ? 0 : 1);
+  private static void write(long[] nulls, boolean isNumeric, ByteWriter out) throws IOException { out.write((nulls.length == 0 ? 0 : HAS_NULLS) | (isNumeric ? EXACT : 0));
     out.write(nulls);
   }
 
@@ -189,7 +197,31 @@ public final class SegmentCodec {
    * @throws TableException if the bytes are not a valid segment
    */
   public static Segment read(Type type, int size, ByteReader in) throws IOException {
-    long[] nulls = in.readInt(0, 1) == 0 ? NullBits.NONE : in.longs((size + 63) / 64);
+    int flags = in.readInt(0, HAS_NULLS | (type.isNumeric() ? EXACT : 0));
+long[] nulls = (flags & HAS_NULLS) == 0 ? NullBits.NONE : in.longs((size + 63) / 64);
+if (!type.isNumeric()) {
+return read(type, size, nulls, in);
+}
+return (flags & EXACT) == 0 ? toNumerics(read(Type.F64, size, nulls, in), type) : checkNumerics(read(type, size, nulls, in), type);
+}
+
+private static Segment toNumerics(Segment doubles, Type type) {
+checkFormat(type.equals(Type.NUMERIC), "a decimal is stored as a double");
+ColumnBuilder numbers = new ColumnBuilder(type, Budget.NONE);
+for (int row = 0; row < doubles.size(); row++) {
+numbers.appendValue(doubles.get(row) instanceof Double value ? Numerics.encode(Numerics.ofDouble(value)) : null);
+}
+return Segment.encode(numbers.view());
+}
+
+private static Segment checkNumerics(Segment numbers, Type type) {
+for (int row = 0; row < numbers.size(); row++) {
+checkFormat(!(numbers.get(row) instanceof byte[] value) || Numerics.isValid(value, type), "a decimal is invalid");
+}
+return numbers;
+}
+
+private static Segment read(Type type, int size, long[] nulls, ByteReader in) throws IOException {
     int encoding = in.readInt(NONE, INDEXED);
     return switch (type.storage()) {
       case LONG -> LongSegment.of(type, readLongs(encoding, size, in), nulls);

@@ -132,9 +132,9 @@ record StringSegment(
 
   @Override
   public boolean mayMatch(Comparison comparison, Object value) {
-    StringPool wanted = StringPool.of((byte[]) value);
-    return low >= 0
-        && comparison.mayHold(pool.compare(low, wanted, 0), pool.compare(high, wanted, 0));
+    Vector wanted = Vector.ofStrings(type, 1, StringPool.of((byte[]) value), null, null);
+Vector all = Vector.ofStrings(type, pool.size(), pool, null, null);
+return low >= 0 && comparison.mayHold(all.compare(low, wanted, 0), all.compare(high, wanted, 0));
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.hydrion.module.table.expression;
 
+import io.hydrion.module.table.data.Doubles;
 import io.hydrion.module.table.data.Decimals;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
@@ -22,16 +23,14 @@ public final class Arithmetic extends Evaluator {
   /** The bit width below which a result is guaranteed to fit the result type. */
   private final int bits;
 
-  private final long limit;
+  
 
   Arithmetic(Function function, Type type, Evaluator left, Evaluator right) {
     super(type);
     this.function = function;
     this.left = left;
     this.right = right;
-    boolean decimal = type.kind() == Type.Kind.DECIMAL;
-    limit = decimal ? Decimals.power(type.precision()) - 1 : Long.MAX_VALUE;
-    bits = 63 - Long.numberOfLeadingZeros(limit + (decimal ? 1 : 0));
+    bits = 63 - Long.numberOfLeadingZeros(type.max());
   }
 
   @Override
@@ -42,7 +41,7 @@ public final class Arithmetic extends Evaluator {
     boolean[] nulls = eitherNull(a, b, batch.scratch());
     if (type().isFloat()) {
       double[] to = batch.scratch().doubles();
-      compute(a.doubles(), b.doubles(), nulls, n, to);
+      compute(a.doubles(), b.doubles(), nulls, n, to); checkOverflow(a.doubles(), b.doubles(), nulls, n, to);
       return Vector.ofDoubles(type(), n, to, nulls);
     }
     long[] to = batch.scratch().longs();
@@ -87,7 +86,15 @@ public final class Arithmetic extends Evaluator {
     }
   }
 
-  private void compute(long[] a, long[] b, boolean @Nullable [] nulls, int n, long[] to) {
+  private static void checkOverflow(double[] a, double[] b, boolean @Nullable [] nulls, int n, double[] results) {
+for (int i = 0; i < n; i++) {
+if (Double.isInfinite(results[i]) && (nulls == null || !nulls[i])) {
+Doubles.checked(results[i], a[i], b[i]);
+}
+}
+}
+
+private void compute(long[] a, long[] b, boolean @Nullable [] nulls, int n, long[] to) {
     int most = Math.max(bits(a, n), bits(b, n)) + 1;
     if (function == Function.MULTIPLY) {
       most = bits(a, n) + bits(b, n);
@@ -138,7 +145,7 @@ public final class Arithmetic extends Evaluator {
         result = x - y;
         overflow = ((x ^ y) & (x ^ result)) < 0;
       }
-      if (overflow || result > limit || result < -limit - (limit == Long.MAX_VALUE ? 1 : 0)) {
+      if (overflow || !type().holds(result)) {
         throw outOfRange(x, y);
       }
       to[i] = result;
@@ -173,7 +180,7 @@ public final class Arithmetic extends Evaluator {
     return x % y;
   }
 
-  private static double remainder(double x, double y) {
+  static double remainder(double x, double y) {
     checkDivisor(y == 0 && !Double.isNaN(x));
     return x % y;
   }

@@ -51,7 +51,8 @@ final class EvaluatorCompiler {
     if (compare.left().type().storage() != Type.Storage.BYTES) {
       return new NumberComparison(compare);
     }
-    if (compare.right() instanceof Literal constant && constant.value() != null) {
+    if (compare.left().type().isNumeric()) { return new TextComparison(compare); }
+if (compare.right() instanceof Literal constant && constant.value() != null) {
       return TextTest.comparison(
           compile(compare.left()), compare.comparison(), (byte[]) constant.value());
     }
@@ -63,12 +64,13 @@ final class EvaluatorCompiler {
   }
 
   private static Evaluator call(Call call) {
+if (call.type().isNumeric() && call.function() != Function.TRY_CAST) { return new NumericCall(call); }
     List<Evaluator> arguments = call.arguments().stream().map(EvaluatorCompiler::compile).toList();
     return switch (call.function()) {
       case ADD, SUBTRACT, MULTIPLY, DIVIDE, CHECKED_DIVIDE, QUOTIENT, MODULO ->
           new Arithmetic(call.function(), call.type(), arguments.get(0), arguments.get(1));
-      case NEGATE, ABS, SIGN, FLOOR, CEIL, ROUND, ROUND_EVEN, SQRT, EXP, LN, LOG10, POWER ->
-          new MathCall(call.function(), call.type(), arguments);
+      case NEGATE, ABS, SIGN, FLOOR, CEIL, ROUND, ROUND_EVEN, SQRT, EXP, LN, LOG10, LOG, POWER -> new MathCall(call.function(), call.type(), arguments);
+case TRUNC, WITH_SCALE -> throw new IllegalArgumentException(call.function() + " needs a NUMERIC");
       case LOWER,
           UPPER,
           TRIM,
@@ -139,9 +141,7 @@ final class EvaluatorCompiler {
 
     Constant(Literal literal) {
       super(literal.type());
-      ColumnBuilder value = new ColumnBuilder(literal.type(), Budget.NONE);
-      value.appendValue(literal.value());
-      one = value.view();
+      one = Vector.of(literal.type(), literal.value());
       all = one;
     }
 

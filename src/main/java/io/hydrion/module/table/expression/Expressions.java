@@ -1,5 +1,6 @@
 package io.hydrion.module.table.expression;
 
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.Casts;
 import io.hydrion.module.table.data.ColumnBuilder;
@@ -34,11 +35,11 @@ public final class Expressions {
   public static final Literal TRUE = new Literal(Type.BOOL, 1L);
   public static final Literal FALSE = new Literal(Type.BOOL, 0L);
 
-  /** The precision of computed DECIMAL results, which is always the maximum. */
+  /** The most digits that ROUND takes for an integer or a float. */
   private static final int DIGITS = Type.MAX_PRECISION;
 
   /** The maximum size, in nodes, of an expression that a rewrite may duplicate. */
-  private static final int REPEATED_MAX = 2000;
+  static final int REPEATED_MAX = 2000;
 
   /**
    * The maximum number of arguments of GREATEST and LEAST, which expand to a comparison for every
@@ -61,12 +62,7 @@ public final class Expressions {
   }
 
   public static Literal literal(BigDecimal value) {
-    if (value.scale() < 0 || value.scale() > DIGITS || value.precision() > DIGITS) {
-      return new Literal(Type.NUMERIC, value.doubleValue());
-    }
-    long unscaled = value.unscaledValue().longValueExact();
-    return new Literal(Type.decimal(DIGITS, value.scale()), unscaled);
-  }
+    return new Literal(Type.NUMERIC, Numerics.encode(value)); }
 
   /** Parses text into a constant of the given type. A null text gives NULL. */
   public static Literal literal(Type type, @Nullable String text) {
@@ -266,19 +262,19 @@ public final class Expressions {
     }
     if (value instanceof Literal constant) {
       return new Literal(
-          type, Casts.cast(vector(constant), type, Casts.OnError.FAIL, new Scratch()).get(0));
-    }
-    if (value instanceof Cast inner && inner.type().equals(Type.NUMERIC) && type.equals(Type.F64)) {
-      return convert(inner.value(), type); // both types have the same values
-    }
-    return new Cast(value, type);
-  }
+          type, Casts.cast(vector(constant), type, Casts.OnError.FAIL, new Scratch(Budget.NONE, 1)).get(0)); }
+Expression exact = withoutCastToNumeric(value);
+return exact.type().equals(type) ? exact : new Cast(exact, type);
+}
 
-  private static Vector vector(Literal constant) {
-    ColumnBuilder one = new ColumnBuilder(constant.type(), Budget.NONE);
-    one.appendValue(constant.value());
-    return one.view();
-  }
+/** Returns the exact number that an expression only casts to NUMERIC, or else the expression. */
+public static Expression withoutCastToNumeric(Expression e) {
+return e instanceof Cast cast && cast.type().equals(Type.NUMERIC) && cast.value().type().isExact() ? cast.value() : e;
+}
+
+static Vector vector(Literal constant) {
+return Vector.of(constant.type(), constant.value());
+}
 
   /** A cast that is NULL for the values that the type can't hold. */
   public static Expression tryCast(Expression value, Type type) {
@@ -314,7 +310,7 @@ public final class Expressions {
     if (a.isTime() && b.isTime()) {
       return a.equals(Type.DATE) || b.equals(Type.TIMESTAMPTZ) ? b : a;
     }
-    if (a.storage() == Type.Storage.BYTES && b.storage() == Type.Storage.BYTES) {
+    if (a.isString() && b.isString()) {
       return Type.BYTES;
     }
     throw TableException.invalid("%s and %s have no common type: CAST one of them", a, b);
@@ -325,17 +321,8 @@ public final class Expressions {
   }
 
   private static Type commonNumber(Type a, Type b) {
-    if (a.isFloat() || b.isFloat()) {
-      return isBinaryFloat(a) || isBinaryFloat(b) ? Type.F64 : Type.NUMERIC;
-    }
-    return a.isInteger() && b.isInteger()
-        ? Type.I64
-        : Type.decimal(DIGITS, Math.max(a.scale(), b.scale()));
-  }
-
-  private static boolean isBinaryFloat(Type type) {
-    return type.equals(Type.F32) || type.equals(Type.F64);
-  }
+    if (a.isFloat() || b.isFloat()) { return Type.F64; }
+return a.isInteger() && b.isInteger() ? Type.I64 : Type.NUMERIC; }
 
   /** Whether a type has calendar fields. A TIMESTAMPTZ has none until it is given a zone. */
   private static boolean isTime(Type type) {
@@ -352,27 +339,19 @@ public final class Expressions {
       case ADD, SUBTRACT, MODULO -> sum(function, checked(function, a, 2));
       case MULTIPLY -> product(checked(function, a, 2));
       case DIVIDE, CHECKED_DIVIDE -> division(checked(function, a, 2));
-      case POWER -> inDoubles(function, checked(function, a, 2), floatType(a));
-      case QUOTIENT -> {
+      case POWER, LOG -> inexact(function, checked(function, a, 2)); case QUOTIENT -> {
         boolean whole = checked(function, a, 2).stream().allMatch(e -> e.type().isInteger());
         yield call(function, Type.I64, whole ? a : refuse(function, a));
       }
-      case NEGATE, ABS -> {
-        Type type = number(function, checked(function, a, 1).getFirst());
-        yield call(function, type.isFloat() ? type : widened(type), a);
-      }
-      case SIGN, FLOOR, CEIL -> {
-        Type type = widened(number(function, checked(function, a, 1).getFirst()));
-        yield call(function, type.kind() == Kind.DECIMAL ? Type.decimal(DIGITS, 0) : type, a);
-      }
-      case ROUND ->
-          a.size() != 1
-              ? round(a)
-              : isBinaryFloat(a.getFirst().type())
-                  ? call(Function.ROUND_EVEN, a)
-                  : round(List.of(a.getFirst(), literal(0)));
-      case ROUND_EVEN -> inDoubles(function, checked(function, a, 1), Type.F64);
-      case SQRT, EXP, LN, LOG10 -> inDoubles(function, checked(function, a, 1), floatType(a));
+      case NEGATE, ABS, SIGN, FLOOR, CEIL -> {
+Type type = number(function, checked(function, a, 1).getFirst());
+boolean keepsType = type.isFloat() && (function == Function.NEGATE || function == Function.ABS);
+yield call(function, keepsType ? type : widened(type), type.isDecimal() ? casted(a, Type.NUMERIC) : a);
+}
+case ROUND -> a.size() != 1 ? round(function, a) : a.getFirst().type().isFloat() ? call(Function.ROUND_EVEN, a) : round(function, List.of(a.getFirst(), literal(0)));
+case TRUNC, WITH_SCALE -> checked(function, a, 2).getFirst().type().isDecimal() ? round(function, a) : call(function, Type.NUMERIC, refuse(function, a));
+case ROUND_EVEN -> inDoubles(function, checked(function, a, 1), Type.F64);
+      case SQRT, EXP, LN, LOG10 -> inexact(function, checked(function, a, 1));
       case TRIM, LTRIM, RTRIM ->
           call(
               function,
@@ -380,7 +359,7 @@ public final class Expressions {
               texts(function, a.size() == 1 ? List.of(a.getFirst(), literal(" ")) : a, 2));
       case LOWER, UPPER -> call(function, Type.TEXT, texts(function, a, 1));
       case LENGTH ->
-          checked(function, a, 1).getFirst().type().storage() == Type.Storage.BYTES
+          checked(function, a, 1).getFirst().type().isString()
               ? call(function, Type.I64, a)
               : call(function, Type.I64, refuse(function, a));
       case SUBSTRING -> {
@@ -508,32 +487,25 @@ public final class Expressions {
     return cast(call(function, Type.F64, casted(a, Type.F64)), type);
   }
 
-  /**
-   * Returns the type of an inexact result: NUMERIC if it comes from decimals, and otherwise F64.
-   */
-  private static Type floatType(List<Expression> a) {
-    List<Type> types = a.stream().map(Expression::type).toList();
-    return types.stream().allMatch(Type::isInteger)
-            || types.stream().anyMatch(Expressions::isBinaryFloat)
-        ? Type.F64
-        : Type.NUMERIC;
-  }
+  /** Returns whether some numbers are exact, but not all of them integers. */
+private static boolean areDecimals(List<Expression> a) {
+return a.stream().allMatch(e -> e.type().isExact()) && a.stream().anyMatch(e -> e.type().isDecimal());
+}
 
-  private static Type operatorType(List<Expression> a) {
-    return a.stream().allMatch(e -> e.type().equals(Type.F32)) ? Type.F32 : floatType(a);
-  }
+/** Builds a function whose result is rounded: as a NUMERIC for decimals, and otherwise as an F64. */
+private static Expression inexact(Function function, List<Expression> a) {
+Type type = areDecimals(a) ? Type.NUMERIC : Type.F64;
+return call(function, type, casted(a, type));
+}
 
-  private static Expression division(List<Expression> a) {
-    int scale = Math.max(a.get(0).type().scale(), a.get(1).type().scale());
-    List<Expression> operands = new ArrayList<>(casted(a, Type.F64));
-    if (scale > 0 && a.stream().noneMatch(e -> e.type().isFloat())) {
-      // Decimals are divided as whole numbers. Otherwise 0.3 / 0.1 would be less than 3.
-      operands.replaceAll(
-          e ->
-              call(
-                  Function.ROUND_EVEN, call(Function.MULTIPLY, e, literal(Decimals.power(scale)))));
-    }
-    Expression divisor = Rewriter.fold(operands.getLast());
+private static Type operatorType(List<Expression> a) {
+return a.stream().allMatch(e -> e.type().equals(Type.F32)) ? Type.F32 : Type.F64;
+}
+
+private static Expression division(List<Expression> a) {
+if (areDecimals(a)) { return inexact(Function.DIVIDE, a); }
+List<Expression> operands = casted(a, Type.F64);
+Expression divisor = Rewriter.fold(operands.getLast());
     boolean cannotFail =
         divisor instanceof Literal constant && constant.value() instanceof Double by && by != 0;
     return inDoubles(
@@ -548,17 +520,7 @@ public final class Expressions {
     if (left.isFloat() || right.isFloat()) {
       return inDoubles(Function.MULTIPLY, a, operatorType(a));
     }
-    if (left.isInteger() && right.isInteger()) {
-      return call(Function.MULTIPLY, Type.I64, a);
-    }
-    int scale = left.scale() + right.scale();
-    if (scale > DIGITS) {
-      throw TableException.invalid(
-          "%s times %s has more than %d digits after the point: CAST one of them",
-          left, right, DIGITS);
-    }
-    return call(Function.MULTIPLY, Type.decimal(DIGITS, scale), a);
-  }
+    return areDecimals(a) ? call(Function.MULTIPLY, Type.NUMERIC, casted(a, Type.NUMERIC)) : call(Function.MULTIPLY, Type.I64, a); }
 
   private static Expression truncation(List<Expression> a) {
     Literal unit = literal(TimeTruncation.unit(a.getFirst()).name());
@@ -566,27 +528,20 @@ public final class Expressions {
         Function.DATE_TRUNC, Type.TIMESTAMP, List.of(unit, cast(a.getLast(), Type.TIMESTAMP)));
   }
 
-  private static Expression round(List<Expression> a) {
-    Type type = widened(number(Function.ROUND, checked(Function.ROUND, a, 2).getFirst()));
-    if (!(a.get(1) instanceof Literal digits)
-        || !digits.type().isInteger()
-        || !(digits.value() instanceof Long n)
-        || n < type.scale() - DIGITS
-        || n > DIGITS) {
-      throw TableException.invalid(
-          "ROUND needs a constant number of digits, %d to %d", type.scale() - DIGITS, DIGITS);
-    }
-    return call(
-        Function.ROUND,
-        type.kind() == Kind.DECIMAL ? Type.decimal(DIGITS, Math.clamp(n, 0, type.scale())) : type,
-        a);
-  }
+  private static Expression round(Function function, List<Expression> a) {
+Type type = widened(number(function, checked(function, a, 2).getFirst()));
+if (type.isNumeric()) {
+return call(function, type, typed(function, a, type, Type.I64));
+}
+if (!(a.get(1) instanceof Literal digits) || !digits.type().isInteger() || !(digits.value() instanceof Long n) || n < -DIGITS || n > DIGITS) {
+throw TableException.invalid("ROUND needs a constant number of digits, %d to %d", -DIGITS, DIGITS);
+}
+return call(function, type, a);
+}
 
-  private static Type widened(Type type) {
-    return type.isInteger()
-        ? Type.I64
-        : type.isFloat() ? commonNumber(type, type) : Type.decimal(DIGITS, type.scale());
-  }
+private static Type widened(Type type) {
+return commonNumber(type, type);
+}
 
   private static Type number(Function function, Expression argument) {
     if (!argument.type().isNumber()) {
@@ -613,7 +568,7 @@ public final class Expressions {
 
   private static List<Expression> texts(Function function, List<Expression> a, int n) {
     for (Expression e : checked(function, a, n)) {
-      if (e.type().storage() != Type.Storage.BYTES) {
+      if (!e.type().isString()) {
         refuse(function, a);
       }
     }

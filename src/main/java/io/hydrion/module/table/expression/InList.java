@@ -1,5 +1,6 @@
 package io.hydrion.module.table.expression;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.Doubles;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
@@ -29,7 +30,9 @@ final class InList extends Evaluator {
     }
     Evaluator value = EvaluatorCompiler.compile(in.value());
     Evaluator test;
-    if (in.value().type().storage() == Type.Storage.BYTES) {
+    if (in.value().type().isNumeric()) {
+test = TextTest.membership(keys(value), known.stream().map(o -> Vector.of(Type.NUMERIC, o).keys(Budget.NONE).pool().get(0)).toList());
+} else if (in.value().type().isString()) {
       test = TextTest.membership(value, known.stream().map(o -> (byte[]) o).toList());
     } else {
       long[] sorted = new long[known.size()];
@@ -49,8 +52,16 @@ final class InList extends Evaluator {
     return new Disjunction(terms);
   }
 
-  @Override
-  public Vector evaluate(Batch batch) {
+  private static Evaluator keys(Evaluator numbers) {
+return new Evaluator(Type.BYTES) {
+@Override
+public Vector evaluate(Batch batch) {
+return numbers.evaluate(batch).keys(batch.scratch().texts());
+}
+};
+}
+
+@Override public Vector evaluate(Batch batch) {
     Vector values = value.evaluate(batch);
     long[] from = Doubles.order(values, batch.scratch());
     long[] to = batch.scratch().longs();

@@ -136,7 +136,7 @@ public final class Rewriter {
             return part;
           }
           try {
-            Batch one = Batch.of(1, new Vector[0], new Scratch(new Budget(FOLDED_MAX)));
+            Batch one = Batch.of(1, new Vector[0], new Scratch(new Budget(FOLDED_MAX), 1));
             return new Literal(part.type(), Evaluator.of(part).evaluate(one).get(0));
           } catch (TableException | NoMemoryException | BudgetException asked) {
             return part;
@@ -185,7 +185,8 @@ public final class Rewriter {
     }
     try {
       Literal back = (Literal) Expressions.convert(constant, type);
-      return Expressions.convert(back, constant.type()).equals(constant) ? back : null;
+      Literal again = (Literal) Expressions.convert(back, constant.type());
+return constant.value() == null || Expressions.vector(again).compare(0, Expressions.vector(constant), 0) == 0 ? back : null;
     } catch (TableException outOfRange) {
       return null;
     }
@@ -193,8 +194,8 @@ public final class Rewriter {
 
   /** Returns whether a cast of numbers or times is strictly order-preserving. */
   private static boolean keepsOrder(Type from, Type to) {
-    return from.storage() != Type.Storage.BYTES
+    return !from.isString()
         && (Casts.isLossless(from, to)
-            || (to.kind() == Type.Kind.DECIMAL && !from.isFloat() && to.scale() >= from.scale()));
+            || (to.kind() == Type.Kind.DECIMAL && from.storage() == Type.Storage.LONG && to.scale() >= from.scale()));
   }
 }

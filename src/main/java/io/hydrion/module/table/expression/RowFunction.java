@@ -1,5 +1,6 @@
 package io.hydrion.module.table.expression;
 
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.Casts;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.TableException;
@@ -22,7 +23,7 @@ public record RowFunction(String name, Type type, List<Type> parameters, Kernel 
   /** The maximum length in bytes of a row function's string arguments and result. */
   static final int TEXT_MAX = 1 << 20;
 
-  /** The implementation of a row function. It returns a Long, Double, Boolean, String or null. */
+  /** The implementation of a row function. It returns a Boolean, a String, or a value in the form of {@link Vector#get}. */
   public interface Kernel {
     @Nullable Object apply(Row arguments);
   }
@@ -46,7 +47,7 @@ public record RowFunction(String name, Type type, List<Type> parameters, Kernel 
 
     /** Returns an argument of any type as a cast to TEXT would. */
     byte[] formatted(int i) {
-      return type(i).storage() == Type.Storage.BYTES ? bytes(i) : ValueText.format(values[i], row);
+      return type(i).isString() ? bytes(i) : ValueText.format(values[i], row);
     }
 
     public long integer(int i) {
@@ -57,7 +58,10 @@ public record RowFunction(String name, Type type, List<Type> parameters, Kernel 
       return values[i].doubles()[row];
     }
 
-    LocalDateTime time(int i) {
+    /** Returns an argument of an exact type, as {@link Numerics} describes it. */
+public Number numeric(int i) { return Numerics.get(values[i], row); }
+
+LocalDateTime time(int i) {
       return Times.dateTime(integer(i));
     }
 

@@ -8,6 +8,7 @@ import static io.hydrion.module.table.data.Type.I64;
 import static io.hydrion.module.table.data.Type.TEXT;
 import static io.hydrion.module.table.data.Type.TIMESTAMP;
 
+import io.hydrion.module.table.data.Doubles;
 import io.hydrion.module.table.data.DatePattern;
 import io.hydrion.module.table.data.ParsedTime;
 import io.hydrion.module.table.data.SqlState;
@@ -51,7 +52,7 @@ public final class RowFunctions {
           math("TANH", Math::tanh),
           math("CBRT", Math::cbrt),
           math("LOG2", RowFunctions::log2),
-          math("DEGREES", Math::toDegrees),
+          math("DEGREES", x -> Doubles.checked(Math.toDegrees(x), x, x)),
           math("RADIANS", Math::toRadians),
           row("ATAN2", F64, a -> Math.atan2(a.number(0), a.number(1)), F64, F64),
           row("PI", F64, a -> Math.PI),

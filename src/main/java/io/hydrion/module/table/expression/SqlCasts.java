@@ -1,5 +1,6 @@
 package io.hydrion.module.table.expression;
 
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.Casts;
 import io.hydrion.module.table.data.Decimals;
@@ -43,10 +44,7 @@ public final class SqlCasts {
           "CAST",
           value,
           to,
-          a ->
-              Double.isFinite(a.number(0))
-                  ? Decimals.ofFloat(a.number(0), from).doubleValue()
-                  : a.number(0));
+          a -> Numerics.encode(Decimals.ofFloat(a.number(0), from)));
     }
     return Expressions.cast(value, to);
   }
@@ -66,7 +64,7 @@ public final class SqlCasts {
             }
           });
     }
-    return value.type().isTime() ? cast(value, to, settings) : Expressions.tryCast(value, to);
+    return value.type().isTime() || (value.type().isFloat() && to.equals(Type.NUMERIC)) ? cast(value, to, settings) : Expressions.tryCast(value, to);
   }
 
   private static long parse(byte[] text, Type type, TimeSettings settings) {

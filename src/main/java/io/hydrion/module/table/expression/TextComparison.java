@@ -4,7 +4,7 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.expression.Expression.Compare;
 
-/** Compares two texts or byte strings, neither of them a constant. */
+/** Compares two NUMERIC values, or two texts or byte strings of which neither is a constant. */
 final class TextComparison extends Evaluator {
   private final Compare compare;
   private final Evaluator left;
@@ -24,7 +24,7 @@ final class TextComparison extends Evaluator {
     long[] to = batch.scratch().longs();
     for (int i = 0; i < batch.size(); i++) {
       spend(a, i, batch.scratch());
-      int order = a.pool().compare(a.entry(i), b.pool(), b.entry(i));
+      int order = a.compare(i, b, i);
       to[i] = compare.comparison().holds(order) ? 1 : 0;
     }
     return Vector.ofLongs(Type.BOOL, batch.size(), to, eitherNull(a, b, batch.scratch()));

@@ -1,5 +1,7 @@
 package io.hydrion.module.table.expression;
 
+import io.hydrion.memory.Budget;
+import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -84,7 +86,7 @@ public final class TextFormats {
       case LONG -> Long.toString(value.integer(0));
       case DOUBLE -> Double.toString(value.number(0) + 0.0); // the sum turns -0 into 0
       case BYTES -> {
-        byte[] bytes = value.bytes(0);
+        byte[] bytes = Vector.of(value.type(0), value.bytes(0)).keys(Budget.NONE).pool().get(0);
         yield bytes.length + ":" + Bytes.string(bytes);
       }
     };

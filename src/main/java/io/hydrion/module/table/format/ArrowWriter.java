@@ -1,5 +1,10 @@
 package io.hydrion.module.table.format;
 
+import java.math.BigDecimal;
+import java.math.BigInteger;
+import io.hydrion.module.table.data.Numerics;
+import io.hydrion.module.table.data.SqlState;
+import io.hydrion.module.table.data.TableException;
 import com.google.flatbuffers.FlatBufferBuilder;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
@@ -41,16 +46,56 @@ public final class ArrowWriter {
   private static final int CONTINUATION = -1;
   private static final int ALIGNMENT = 8;
   private static final int BATCH_ROWS = 1 << 16;
-  private static final int DECIMAL_BITS = 128;
+  
+/** The most digits of Arrow's decimals of 128 and of 256 bits. */
+private static final int NARROW_DIGITS = 38;
+
+private static final int WIDE_DIGITS = 76;
+
 
   private final OutputStream out;
 
-  private ArrowWriter(OutputStream out) {
-    this.out = out;
-  }
+  /** The type in which each column is written. A decimal has a precision and a scale. */
+private final List<Type> types = new ArrayList<>();
+
+private ArrowWriter(Result result, OutputStream out) { this.out = out;
+for (Field field : result.fields()) {
+Type type = field.type();
+boolean needsDigits = type.isNumeric() && (type.precision() == 0 || type.precision() > WIDE_DIGITS);
+types.add(needsDigits ? fittingDecimal(result, types.size()) : type);
+}
+}
+
+/** Returns a decimal type that holds all values of a NUMERIC column. */
+private static Type fittingDecimal(Result result, int column) {
+long whole = 0;
+int scale = 0;
+for (Result.Page page : result.pages()) {
+Vector values = page.columns().get(column);
+for (int row = 0; row < page.size(); row++) {
+if (!values.isNull(row)) {
+BigDecimal number = finite(values, row);
+whole = Math.max(whole, Numerics.wholeDigits(number));
+scale = Math.max(scale, number.scale());
+}
+}
+}
+if (whole + scale > WIDE_DIGITS) {
+throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("column '%s' needs more than Arrow's %d digits: round it, or cast it to DOUBLE or TEXT", result.fields().get(column).name(), WIDE_DIGITS);
+}
+return Type.decimal(whole + scale > NARROW_DIGITS ? WIDE_DIGITS : NARROW_DIGITS, scale);
+}
+
+private static BigDecimal finite(Vector values, int row) {
+Number value = Numerics.get(values, row);
+if (value instanceof BigDecimal number) { return number; }
+throw TableException.value("Arrow's decimals have no %s: cast the column to DOUBLE or TEXT", value);
+}
+
+private static int decimalBytes(Type type) { return type.precision() > NARROW_DIGITS ? 32 : 16; }
 
   public static void write(Result result, OutputStream out) throws IOException {
-    ArrowWriter writer = new ArrowWriter(out);
+    ArrowWriter writer = new ArrowWriter(result, out);
     writer.writeSchema(result.fields());
     for (Result.Page page : result.pages()) {
       for (int from = 0; from < page.size(); from += BATCH_ROWS) {
@@ -81,7 +126,7 @@ public final class ArrowWriter {
     FlatBufferBuilder builder = new FlatBufferBuilder();
     int[] offsets = new int[fields.size()];
     for (int i = 0; i < offsets.length; i++) {
-      Type type = fields.get(i).type();
+      Type type = types.get(i);
       int name = builder.createString(fields.get(i).name());
       int arrowType = writeType(type, builder);
       int children = org.apache.arrow.flatbuf.Field.createChildrenVector(builder, new int[0]);
@@ -97,9 +142,9 @@ public final class ArrowWriter {
   private static byte typeId(Type type) {
     return switch (type.kind()) {
       case BOOL -> org.apache.arrow.flatbuf.Type.Bool;
-      case I32, I64 -> org.apache.arrow.flatbuf.Type.Int;
-      case F32, F64, NUMERIC -> org.apache.arrow.flatbuf.Type.FloatingPoint;
-      case DECIMAL -> org.apache.arrow.flatbuf.Type.Decimal;
+      case I16, I32, I64 -> org.apache.arrow.flatbuf.Type.Int;
+      case F32, F64 -> org.apache.arrow.flatbuf.Type.FloatingPoint;
+      case DECIMAL, NUMERIC -> org.apache.arrow.flatbuf.Type.Decimal;
       case DATE -> org.apache.arrow.flatbuf.Type.Date;
       case TIMESTAMP, TIMESTAMPTZ -> org.apache.arrow.flatbuf.Type.Timestamp;
       case TEXT -> org.apache.arrow.flatbuf.Type.Utf8;
@@ -113,11 +158,11 @@ public final class ArrowWriter {
         Bool.startBool(builder);
         yield Bool.endBool(builder);
       }
-      case I32 -> Int.createInt(builder, Integer.SIZE, true);
+      case I16 -> Int.createInt(builder, Short.SIZE, true); case I32 -> Int.createInt(builder, Integer.SIZE, true);
       case I64 -> Int.createInt(builder, Long.SIZE, true);
       case F32 -> FloatingPoint.createFloatingPoint(builder, Precision.SINGLE);
-      case F64, NUMERIC -> FloatingPoint.createFloatingPoint(builder, Precision.DOUBLE);
-      case DECIMAL -> Decimal.createDecimal(builder, type.precision(), type.scale(), DECIMAL_BITS);
+      case F64 -> FloatingPoint.createFloatingPoint(builder, Precision.DOUBLE);
+      case DECIMAL, NUMERIC -> Decimal.createDecimal(builder, type.precision(), type.scale(), Byte.SIZE * decimalBytes(type));
       case DATE -> Date.createDate(builder, DateUnit.DAY);
       case TIMESTAMP -> Timestamp.createTimestamp(builder, TimeUnit.MICROSECOND, 0);
       case TIMESTAMPTZ ->
@@ -138,7 +183,7 @@ public final class ArrowWriter {
     int[] nulls = new int[columns.size()];
     for (int i = 0; i < nulls.length; i++) {
       nulls[i] = addValidity(columns.get(i), from, n, buffers);
-      addValues(columns.get(i), from, n, buffers);
+      addValues(columns.get(i), types.get(i), from, n, buffers);
     }
     FlatBufferBuilder builder = new FlatBufferBuilder();
     long body = 0;
@@ -193,32 +238,35 @@ public final class ArrowWriter {
     return nulls;
   }
 
-  private static void addValues(Vector column, int from, int n, List<ByteBuffer> buffers) {
-    Type type = column.type();
+  private static void addValues(Vector column, Type type, int from, int n, List<ByteBuffer> buffers) {
     ByteBuffer to =
         switch (type.kind()) {
           case BOOL -> allocate((n + 7) / 8);
-          case I32, F32, DATE -> allocate(4L * n);
-          case I64, F64, NUMERIC, TIMESTAMP, TIMESTAMPTZ -> allocate(8L * n);
-          case DECIMAL -> allocate(16L * n);
+          case I16 -> allocate(2L * n); case I32, F32, DATE -> allocate(4L * n);
+          case I64, F64, TIMESTAMP, TIMESTAMPTZ -> allocate(8L * n);
+          case DECIMAL, NUMERIC -> allocate((long) decimalBytes(type) * n);
           case TEXT, BYTES -> allocate(4L * (n + 1));
         };
     buffers.add(to);
-    if (type.storage() == Type.Storage.BYTES) {
+    if (type.isString()) {
       buffers.add(strings(column, from, n, to));
       return;
     }
     for (int i = 0; i < n; i++) {
       switch (type.kind()) {
         case BOOL -> to.put(i / 8, (byte) (to.get(i / 8) | column.longs()[from + i] << i % 8));
-        case I32, DATE -> to.putInt((int) column.longs()[from + i]);
+        case I16 -> to.putShort((short) column.longs()[from + i]); case I32, DATE -> to.putInt((int) column.longs()[from + i]);
         case I64, TIMESTAMP, TIMESTAMPTZ -> to.putLong(column.longs()[from + i]);
         case DECIMAL -> {
           long value = column.longs()[from + i];
           to.putLong(value).putLong(value >> 63);
         }
         case F32 -> to.putFloat((float) column.doubles()[from + i]);
-        case F64, NUMERIC -> to.putDouble(column.doubles()[from + i]);
+        case F64 -> to.putDouble(column.doubles()[from + i]);
+case NUMERIC -> {
+BigInteger unscaled = column.isNull(from + i) ? BigInteger.ZERO : finite(column, from + i).setScale(type.scale()).unscaledValue();
+for (int bit = 0; bit < Byte.SIZE * decimalBytes(type); bit += Long.SIZE) { to.putLong(unscaled.shiftRight(bit).longValue()); }
+}
         case TEXT, BYTES -> throw new IllegalStateException();
       }
     }

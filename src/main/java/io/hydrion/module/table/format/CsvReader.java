@@ -436,7 +436,7 @@ final class CsvReader implements TableFile {
     }
 
     boolean isText() {
-      return to.type().storage() == Type.Storage.BYTES;
+      return to.type().isString();
     }
 
     private void append(CsvScanner.Value raw) {

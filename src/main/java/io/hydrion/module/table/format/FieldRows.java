@@ -124,7 +124,7 @@ public final class FieldRows {
 
   private void append(byte @Nullable [] text, Column column, ColumnBuilder target) {
     Type type = column.type();
-    boolean isString = type.storage() == Type.Storage.BYTES;
+    boolean isString = type.isString();
     bytes += Long.BYTES;
     CsvScanner.Value value = text == null ? null : isString ? value(text) : value(text).strip();
     if (value == null || (!isString && value.length() == 0)) {

@@ -1,5 +1,6 @@
 package io.hydrion.module.table.format;
 
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
@@ -36,7 +37,13 @@ public final class PostgresWriter implements AutoCloseable {
 
   public static final int NUMERIC_NEGATIVE = 0x4000;
 
-  /** The most bytes that a value other than a string takes, with its length. */
+/** The sign fields of the values that are not finite. */
+public static final int NUMERIC_NAN = 0xc000;
+
+public static final int NUMERIC_INFINITY = 0xd000;
+public static final int NUMERIC_MINUS_INFINITY = 0xf000;
+
+  /** The most bytes that a value other than a string or a NUMERIC takes, with its length. */
   private static final int VALUE_BYTES_MAX = 48;
 
   private static final int BUFFER_BYTES_MAX = 1 << 30;
@@ -150,13 +157,13 @@ public final class PostgresWriter implements AutoCloseable {
   private void writeBinary(Vector column, int row) {
     switch (column.type().kind()) {
       case BOOL -> out.put((byte) column.longs()[row]);
-      case I32 -> out.putInt((int) column.longs()[row]);
+      case I16 -> out.putShort((short) column.longs()[row]); case I32 -> out.putInt((int) column.longs()[row]);
       case I64 -> out.putLong(column.longs()[row]);
       case F32 -> out.putFloat((float) column.doubles()[row]);
       case F64 -> out.putDouble(column.doubles()[row]);
       case DECIMAL -> writeNumeric(column.longs()[row], column.type().scale());
       case DATE -> out.putInt((int) (column.longs()[row] - EPOCH_DAY));
-      case NUMERIC -> writeNumeric(column.doubles()[row]);
+      case NUMERIC -> writeNumeric(Numerics.get(column, row));
       case TIMESTAMP, TIMESTAMPTZ ->
           out.putLong(column.longs()[row] - EPOCH_DAY * Times.DAY_MICROS);
       case TEXT -> writeText(column.pool(), column.entry(row));
@@ -191,36 +198,45 @@ public final class PostgresWriter implements AutoCloseable {
     for (long rest = Math.abs(unscaled) / lowest; rest > 0; rest /= NUMERIC_BASE) {
       digits[count++] = (short) (rest % NUMERIC_BASE);
     }
-    int zeros = 0;
-    while (zeros < count && digits[zeros] == 0) {
+    writeNumeric(digits, count, unscaled < 0, scale);
+}
+
+/** Writes digits that are aligned with the point, and are given from the lowest to the highest. */
+private void writeNumeric(short[] digits, int count, boolean isNegative, int scale) {
+ensure(VALUE_BYTES_MAX + 2L * count);
+int zeros = 0; while (zeros < count && digits[zeros] == 0) {
       zeros++;
     }
     out.putShort((short) (count - zeros));
-    out.putShort((short) (unscaled == 0 ? 0 : count - 1 - (scale + padding) / 4));
-    out.putShort((short) (unscaled < 0 ? NUMERIC_NEGATIVE : 0))
-        .putShort((short) Math.max(0, scale));
+    out.putShort((short) (zeros == count ? 0 : count - 1 - (scale + 3) / 4));
+    out.putShort((short) (isNegative ? NUMERIC_NEGATIVE : 0)).putShort((short) scale);
     for (int i = count - 1; i >= zeros; i--) {
       out.putShort(digits[i]);
     }
   }
 
-  private void writeNumeric(double value) {
-    if (!Double.isFinite(value)) {
-      out.putInt(0).putShort((short) (Double.isNaN(value) ? 0xc000 : value > 0 ? 0xd000 : 0xf000));
-      out.putShort((short) 0);
-      return;
-    }
-    BigDecimal number = BigDecimal.valueOf(value).stripTrailingZeros();
-    writeNumeric(number.unscaledValue().longValueExact(), number.scale());
-  }
+  private void writeNumeric(Number value) {
+if (!(value instanceof BigDecimal number)) {
+double special = value.doubleValue();
+int sign = Double.isNaN(special) ? NUMERIC_NAN : special > 0 ? NUMERIC_INFINITY : NUMERIC_MINUS_INFINITY;
+out.putInt(0).putShort((short) sign).putShort((short) 0);
+return;
+}
+String text = number.unscaledValue().abs() + "0".repeat(-number.scale() & 3);
+short[] digits = new short[(text.length() + 3) / 4];
+for (int i = 0, end = text.length(); end > 0; i++, end -= 4) {
+digits[i] = (short) Integer.parseInt(text, Math.max(0, end - 4), end, 10);
+}
+writeNumeric(digits, digits.length, number.signum() < 0, number.scale());
+}
 
   // ---- text values
 
   private void writeText(Vector column, int row) {
     switch (column.type().kind()) {
       case BOOL -> put(column.longs()[row] == 0 ? 'f' : 't');
-      case I32, I64 -> writeInteger(column.longs()[row]);
-      case F32, F64, NUMERIC -> writeFloat(column.type(), column.doubles()[row]);
+      case I16, I32, I64 -> writeInteger(column.longs()[row]);
+      case F32, F64 -> writeFloat(column.type(), column.doubles()[row]); case NUMERIC -> writeString(StringPool.of(ValueText.format(column, row)), 0);
       case DECIMAL -> writeDecimal(column.longs()[row], column.type().scale());
       case DATE -> writeDate(column.longs()[row]);
       case TIMESTAMP -> writeTimestamp(column.longs()[row]);

@@ -3,6 +3,7 @@ package io.hydrion.module.table.format;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.Heap;
 import io.hydrion.module.table.Column;
+import io.hydrion.module.table.Column;
 import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
@@ -52,17 +53,20 @@ public final class TableLog {
    */
 
   /** The format of a definition, and of the whole table that {@link TableCodec} writes after it. */
-  public static final FormatVersion FORMAT = new FormatVersion("table", 1);
+  public static final FormatVersion FORMAT = new FormatVersion("table", 2);
 
   /** The format of a part that deletes and inserts rows. Its version stays below 256. */
-  public static final FormatVersion ROWS_FORMAT = new FormatVersion("table rows", 1);
+  public static final FormatVersion ROWS_FORMAT = new FormatVersion("table rows", 2);
 
-  private static final int ROWS = ROWS_FORMAT.current();
+  
 
   private static final int MAGIC = 0x4c_59_48;
   private static final int MAGIC_BITS = 24;
 
-  static final int DEFINITION = (FORMAT.current() << MAGIC_BITS) | MAGIC;
+  /** The first word of each kind of part, in version 1. */
+static final int DEFINITION = (1 << MAGIC_BITS) | MAGIC;
+
+private static final int ROWS = 1;
 
   private static final int BUFFER = 1024;
 
@@ -146,11 +150,21 @@ public final class TableLog {
     return bytes.toByteArray();
   }
 
-  /** Encodes a change record that redefines a table's columns. */
+  /** Returns the lowest version of both formats that has a schema's types, so that older replicas can follow as long as possible. Version 2 adds I16, and makes NUMERIC exact. */
+private static int version(Schema schema) {
+for (Column column : schema.columns()) {
+if (isOfVersion2(column.type()) || column.retyped().stream().anyMatch(old -> isOfVersion2(old.type()))) { return 2; }
+}
+return 1;
+}
+
+private static boolean isOfVersion2(Type type) { return type.isNumeric() || type.equals(Type.I16); }
+
+/** Encodes a change record that redefines a table's columns. */
   public static byte[] definition(Definition definition) {
     return part(
         out -> {
-          out.write(DEFINITION);
+          out.write((version(definition.schema) << MAGIC_BITS) | MAGIC);
           TableCodec.write(definition.schema, out);
           out.write(definition.indexed.size());
           for (int id : new TreeSet<>(definition.indexed)) {
@@ -179,7 +193,7 @@ public final class TableLog {
     rows.check();
     return part(
         out -> {
-          out.write(ROWS);
+          out.write(version(rows.schema()));
           writeRanges(deleted, out);
           out.write((rows.size() + RowGroup.ROWS - 1) / RowGroup.ROWS);
           for (int from = 0; from < rows.size(); from += RowGroup.ROWS) {
@@ -213,9 +227,9 @@ public final class TableLog {
     private final PartBuffer bytes = new PartBuffer();
     private final ByteWriter out = new ByteWriter(bytes);
     private int length = 3 * Integer.BYTES;
-    private long rows;
+    private long rows; private int version = ROWS;
 
-    /** Creates an empty insertion, subject to the query's time and memory limits. */
+/** Creates an empty insertion, subject to the query's time and memory limits. */
     public Insertion(Query query) {
       this.query = query;
     }
@@ -234,7 +248,7 @@ public final class TableLog {
      */
     public void add(Rows group) {
       query.check();
-      group.check();
+      group.check(); version = version(group.schema());
       bytes.reset();
       try {
         writeGroup(group, 0, out);
@@ -262,7 +276,7 @@ public final class TableLog {
       byte[] part = Heap.newBytes(length);
       ByteBuffer body = ByteBuffer.wrap(part).order(ByteOrder.LITTLE_ENDIAN);
       int deletedRanges = 0;
-      body.putInt(ROWS).putInt(deletedRanges).putInt(groups.size());
+      body.putInt(version).putInt(deletedRanges).putInt(groups.size());
       groups.forEach(body::put);
       groups.clear();
       return part;
@@ -367,14 +381,11 @@ public final class TableLog {
 
   // ---- reading
 
-  /** Reads the first word of a part, and refuses a version that only a later build knows. */
+  /** Reads the first word of a part, and returns it as in version 1. Refuses a version that only a later build knows. */
   private static int readKind(ByteReader in) throws IOException {
     int kind = in.readInt();
     if ((kind & ((1 << MAGIC_BITS) - 1)) == MAGIC) {
-      FORMAT.check(kind >>> MAGIC_BITS);
-    } else if ((kind >>> Byte.SIZE) == 0) {
-      ROWS_FORMAT.check(kind);
-    }
+      FORMAT.check(kind >>> MAGIC_BITS); return kind == MAGIC ? kind : DEFINITION; } else if ((kind >>> Byte.SIZE) == 0) { ROWS_FORMAT.check(kind); return Math.min(kind, ROWS); }
     return kind;
   }
 

@@ -16,7 +16,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An imported numeric column that may exceed the table types: unsigned 64-bit integers, or decimals
+ * An imported numeric column that may not fit into 64 bits: unsigned 64-bit integers, or decimals
  * of more than 18 digits. Its values are read as text, and the column's type is inferred from them.
  *
  * @param scale the number of digits after the decimal point
@@ -27,8 +27,11 @@ record WideNumbers(int scale, boolean isUnsigned) {
   /** The maximum scale, which is that of a 256-bit decimal. */
   private static final int SCALE_MAX = 76;
 
-  /**
-   * Returns the descriptor for an imported decimal type that is too wide for the table's DECIMAL,
+  /** The least precision of a NUMERIC column, which is that of a 128-bit decimal. */
+private static final int PRECISION_MIN = 38;
+
+/**
+* Returns the descriptor for an imported decimal type that is too wide for the table's DECIMAL,
    * or null if the type fits.
    */
   static @Nullable WideNumbers ofDecimal(int precision, int scale) {
@@ -44,7 +47,7 @@ record WideNumbers(int scale, boolean isUnsigned) {
 
   /**
    * Chooses the final types of a file's oversized numeric columns. Each becomes an I64, or a
-   * DECIMAL of its scale, if all its values fit; otherwise its type is inferred as for CSV.
+   * DECIMAL of its scale, if all its values fit; otherwise a NUMERIC.
    *
    * @param read the schema in which the columns are read
    * @param wide the descriptor of each column, or null for an ordinary column
@@ -73,7 +76,7 @@ record WideNumbers(int scale, boolean isUnsigned) {
   private static final class Profile {
     final int column;
     private final WideNumbers numbers;
-    private final ColumnProfile asCsv = new ColumnProfile(false, List.of(), false);
+    
     private int wholeDigits;
 
     Profile(int column, WideNumbers numbers) {
@@ -90,14 +93,14 @@ record WideNumbers(int scale, boolean isUnsigned) {
           int first = pool.bytes()[start] == '-' ? start + 1 : start;
           int point = start + pool.length(row) - (numbers.scale == 0 ? 0 : numbers.scale + 1);
           wholeDigits = Math.max(wholeDigits, pool.bytes()[first] == '0' ? 0 : point - first);
-          asCsv.add(new CsvScanner.Value(pool.bytes(), start, pool.length(row), false));
+          
         }
       }
     }
 
     Type type() {
       if (wholeDigits + numbers.scale > Type.MAX_PRECISION) {
-        return asCsv.type();
+        return Type.decimal(Math.max(PRECISION_MIN, wholeDigits + numbers.scale), numbers.scale);
       }
       return numbers.isUnsigned ? Type.I64 : Type.decimal(Type.MAX_PRECISION, numbers.scale);
     }

@@ -91,10 +91,14 @@ public final class GpuEngine implements AutoCloseable {
       return CpuEngine.execute(plan, query);
     }
     QueryPlacement placement = new QueryPlacement(device, plan, query, choice, Mode.RUN);
-    return new Result(plan.fields(), run(placement, plan, choice).pages());
+    return new Result(plan.fields(), run(placement, plan, query, choice).pages());
   }
 
-  private Result run(QueryPlacement placement, Plan plan, Choice choice) {
+  private Result run(QueryPlacement placement, Plan plan, Query query, Choice choice) {
+return placement.speculation().run(query, () -> attempt(placement, plan, choice));
+}
+
+private Result attempt(QueryPlacement placement, Plan plan, Choice choice) {
     Plan rest = placement.start();
     if (placement.usesGpu()) {
       queries.increment();
@@ -158,7 +162,7 @@ public final class GpuEngine implements AutoCloseable {
     if (!analyzes) {
       placement.start();
     }
-    String total = analyzes ? total(run(placement, plan, choice), began) : "";
+    String total = analyzes ? total(run(placement, plan, query, choice), began) : "";
     return placement.describe() + total + placement.summary() + "\n";
   }
 

@@ -52,7 +52,18 @@ final class NumberCode {
   /** Converts a double as {@link Doubles#order} does. */
   static KernelValue order(Pass pass, KernelValue value) {
     PtxCode code = pass.code;
-    Register bits = code.b64("add.rn.f64", value.register(), pass.kernel.immediate(0));
+    return order(pass, value, code.b64("add.rn.f64", value.register(), pass.kernel.immediate(0)));
+}
+
+/** Converts a double as {@link Doubles#totalOrder(double)} does. */
+static KernelValue totalOrder(Pass pass, KernelValue value) {
+KernelValue order = order(pass, value, pass.code.b64("mov.b64", value.register()));
+// Bounds take -0 for 0.
+return KernelValue.number(order.register(), order.isNull(), order.low() == 0 ? -1 : order.low(), order.high());
+}
+
+private static KernelValue order(Pass pass, KernelValue value, Register bits) {
+PtxCode code = pass.code;
     code.when(code.test("nan.f64", bits, bits))
         .emit("mov.b64", bits, Double.doubleToLongBits(Double.NaN));
     return flip(code, value.in(bits));
@@ -93,7 +104,7 @@ final class NumberCode {
       return toFloat(from.isFloat() ? value : toDouble(value, from.scale()));
     }
     if (from.isFloat()) {
-      return to.isInteger() ? toInteger(value, from, to) : null;
+      return to.isInteger() ? toInteger(value, to) : null;
     }
     if (isDouble) {
       return toDouble(value, from.scale());
@@ -139,15 +150,29 @@ final class NumberCode {
     return code.test("eq.f64", code.b64("abs.f64", number), immediate(Double.POSITIVE_INFINITY));
   }
 
-  /** Rounds halves to the even integer, but those of a NUMERIC away from zero. */
-  private KernelValue toInteger(KernelValue value, Type from, Type to) {
-    Register whole = code.b64("cvt.rni.f64.f64", value.register());
-    if (from.kind() == Kind.NUMERIC) {
-      Register truncated = code.b64("cvt.rzi.f64.f64", value.register());
-      Register fraction = code.b64("sub.rn.f64", value.register(), truncated);
-      code.when(code.test("eq.f64", code.b64("abs.f64", fraction), immediate(0.5)))
-          .emit("add.rn.f64", whole, value.register(), fraction);
-    }
+  /** Emits whether a double is neither infinite nor NaN. */
+Register isFinite(Register number) {
+return code.test("lt.f64", code.b64("abs.f64", number), immediate(Double.POSITIVE_INFINITY));
+}
+
+/** Returns whether the bounds of a double rule out the infinities and NaN. */
+static boolean isFinite(KernelValue value) {
+return value.low() > Doubles.order(Double.NEGATIVE_INFINITY) && value.high() < Doubles.order(Double.POSITIVE_INFINITY);
+}
+
+/** Emits the check that an operation on finite doubles has a finite result. */
+private KernelValue checked(Register result, KernelValue left, KernelValue right, @Nullable Register isNull) {
+Register overflows = isInfinite(result);
+for (KernelValue operand : List.of(left, right)) {
+overflows = isFinite(operand) ? overflows : code.except(overflows, isInfinite(operand.register()));
+}
+pass.failIf(overflows, isNull, Failure.RANGE);
+return KernelValue.anyDouble(result, isNull);
+}
+
+/** Rounds halves to the even integer. */
+private KernelValue toInteger(KernelValue value, Type to) {
+Register whole = code.b64("cvt.rni.f64.f64", value.register());
     Register isOutside =
         code.predicate(
             "or.pred",
@@ -227,14 +252,14 @@ final class NumberCode {
       Register isNan = code.test("nan.f64", left.register(), left.register());
       pass.failIf(code.except(isZero, isNan), isNull, Failure.DIVISION);
     }
-    return KernelValue.anyDouble(code.b64(opcode, left.register(), right.register()), isNull);
+    return checked(code.b64(opcode, left.register(), right.register()), left, right, isNull);
   }
 
-  /** Compiles the powers that Java computes with one rounding. SQL's SQRT and STDDEV use one. */
+  /** Compiles the powers that Java computes with one rounding.  */
   private @Nullable KernelValue power(KernelValue base, @Nullable Object exponent) {
     Register x = base.register();
     if (Objects.equals(exponent, 2.0)) {
-      return KernelValue.anyDouble(code.b64("mul.rn.f64", x, x), base.isNull());
+      return checked(code.b64("mul.rn.f64", x, x), base, base, base.isNull());
     }
     // Adding zero turns -0 into 0.
     return Objects.equals(exponent, 0.5)
@@ -247,7 +272,7 @@ final class NumberCode {
     return KernelValue.anyDouble(code.b64("sqrt.rn.f64", value.register()), value.isNull());
   }
 
-  private static boolean mayBe(KernelValue value, long number) {
+  static boolean mayBe(KernelValue value, long number) {
     return value.low() <= number && value.high() >= number;
   }
 
@@ -345,10 +370,9 @@ final class NumberCode {
   }
 
   /** Divides a decimal by a power of ten, and rounds as FLOOR, CEIL or ROUND does. */
-  private KernelValue divideRounding(Function function, KernelValue value, long unit) {
-    if (unit == 1 || value.isEmpty()) {
-      return value;
-    }
+  private KernelValue divideRounding(Function function, KernelValue any, long unit) { if (unit == 1 || any.isEmpty()) { return any; }
+// With all 64 bits in use, adding the bias could wrap around.
+KernelValue value = fit(any, Type.decimal(Type.MAX_PRECISION, 0));
     long ifNegative =
         function == Function.FLOOR ? 1 - unit : function == Function.CEIL ? 0 : -unit / 2;
     long otherwise =

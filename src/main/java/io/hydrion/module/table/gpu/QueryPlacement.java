@@ -1,5 +1,6 @@
 package io.hydrion.module.table.gpu;
 
+import io.hydrion.module.table.cpu.Speculation;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.CpuEngine;
@@ -58,7 +59,8 @@ final class QueryPlacement {
   private final Query query;
   private final Choice choice;
   private final Mode mode;
-  private final Plan root;
+  private final Speculation speculation;
+private final Plan root;
   private final Estimates estimates = new Estimates();
   private final Map<Object, Integer> uses;
 
@@ -85,7 +87,7 @@ final class QueryPlacement {
     this.query = query;
     this.choice = choice;
     this.mode = mode;
-    root = Optimizer.optimize(plan, estimates);
+    speculation = new Speculation(Optimizer.optimize(plan, estimates)); root = speculation.plan();
     uses = Shared.uses(root);
     devices.put(root, "CPU");
   }
@@ -94,7 +96,10 @@ final class QueryPlacement {
     return table.isPinned() || table.liveRows() >= ROWS_MIN;
   }
 
-  /** Hands the GPU its parts, and returns the plan that is left for the CPU. */
+  /** Returns what turns the rows of the plan that is placed into those of the query. */
+Speculation speculation() { return speculation; }
+
+/** Hands the GPU its parts, and returns the plan that is left for the CPU. */
   Plan start() {
     return place(root, false);
   }

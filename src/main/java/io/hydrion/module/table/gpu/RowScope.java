@@ -112,7 +112,7 @@ final class RowScope {
   }
 
   /** Compiles a key that is to be stored. Only texts without a dictionary are not read. */
-  ColumnValue key(Expression e) throws UnsupportedException {
+  ColumnValue key(Expression e) throws UnsupportedException { checkType(e);
     return unread(e) instanceof RowReference text && text.column.hasSpans(pass.plan)
         ? text
         : value(e);
@@ -156,7 +156,14 @@ final class RowScope {
 
   // ---- expressions
 
-  private KernelValue compile(Expression e) throws UnsupportedException {
+  /** Kernels can pass a table's NUMERIC column on, but cannot read or compute one. */
+private static void checkType(Expression e) throws UnsupportedException {
+if (e.type().isNumeric()) {
+throw new UnsupportedException("decimals that may need more than 64 bits");
+}
+}
+
+private KernelValue compile(Expression e) throws UnsupportedException { checkType(e);
     if (e instanceof Input input) {
       return column(input.column()).load();
     }

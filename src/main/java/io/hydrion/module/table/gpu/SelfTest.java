@@ -239,7 +239,7 @@ public final class SelfTest {
     all.add(call(QUOTIENT, wide, call(SUBTRACT, few, literal(7))));
     all.add(call(ADD, call(ROUND_EVEN, call(ABS, call(NEGATE, d))), call(FLOOR, call(SQRT, f))));
     all.add(cast(call(CEIL, d), Type.I32));
-    all.add(cast(call(MULTIPLY, wide, literal(new BigDecimal("0.77"))), Type.F64));
+    all.add(cast(cast(wide, Type.decimal(Type.MAX_PRECISION, 2)), Type.F64));
     all.add(cast(wide, Type.F32));
     all.add(call(WEEK, input.column("time")));
     all.add(call(UPPER, input.column("word")));

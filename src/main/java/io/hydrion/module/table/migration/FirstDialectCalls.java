@@ -5,6 +5,7 @@ import static io.hydrion.module.table.data.Type.I64;
 import static io.hydrion.module.table.data.Type.NUMERIC;
 import static io.hydrion.module.table.data.Type.TEXT;
 
+import io.hydrion.module.table.expression.FixedPoint;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Branch;
@@ -42,9 +43,7 @@ final class FirstDialectCalls {
   private FirstDialectCalls() {}
 
   static Expression translate(
-      String name, List<Expression> arguments, Type declared, Dialect.Current current) {
-    // Dialect 1 has an F64 wherever the current one has a NUMERIC.
-    List<Expression> a = arguments.stream().map(e -> widen(e, NUMERIC)).toList();
+      String name, List<Expression> a, Type declared, Dialect.Current current) {
     if (COMPARISON.matcher(name).matches()) {
       return Rewriter.rewrite(current.call(a), FirstDialectCalls::compareAsReal);
     } else if (a.isEmpty()) {
@@ -56,9 +55,11 @@ final class FirstDialectCalls {
       case "/" -> divide(Expressions.cast(first, F64), Expressions.cast(a.get(1), F64));
       case "%", "MOD" -> current.call(List.of(widen(first, Type.F32), nullIfZero(a.get(1))));
       case "SUM", "SUM OVER" -> first;
+case "AVG", "AVG OVER", "VARIANCE", "VAR_SAMP", "VAR_POP", "STDDEV", "STDDEV_SAMP", "STDDEV_POP", "$EPOCH_OF_MINUS" -> Expressions.cast(current.call(a), F64);
+case "EXP" -> current.call(doubles(a));
       case "FLOOR", "CEIL", "TRUNC" -> current.call(with(a, 0, unwidened(first)));
       case "ROUND" ->
-          round(arguments.getFirst(), a.size() == 1 ? Expressions.literal(0) : a.get(1));
+          round(first, a.size() == 1 ? Expressions.literal(0) : a.get(1));
       case "SQRT" -> math(name, first, Math::sqrt);
       case "LN" -> math(name, first, Math::log);
       case "ASIN" -> math(name, first, Math::asin);
@@ -68,7 +69,7 @@ final class FirstDialectCalls {
           rowByRow(name, F64, doubles(a), x -> Math.pow(x.number(0), x.number(1)));
       case "$NUMERIC" -> numeric(first, current);
       case "CAST", "$CAST", "$TRY_CAST" ->
-          FirstDialectCasts.cast(first, declared, name.equals("$TRY_CAST"), current);
+          name.equals("CAST") && first.type().isFloat() && declared.isDecimal() ? first : FirstDialectCasts.cast(first, declared, name.equals("$TRY_CAST"), current);
       case "||", "CONCAT", "CONCAT_WS" -> current.call(texts(a));
       case "FORMAT" -> FirstDialectCasts.format(a);
       case "PRINTF" -> FirstDialectCasts.printf(a);
@@ -183,12 +184,11 @@ final class FirstDialectCalls {
     return a.size() == 1 ? decimal : divide(decimal, math("LOG10", a.getFirst(), Math::log10));
   }
 
-  /** Casts to NUMERIC. A float keeps all its digits, and is only marked for {@link #round}. */
+  /** Casts to NUMERIC. A float stays an F64, with an idle cast that marks it for {@link #round}. */
   private static Expression numeric(Expression value, Dialect.Current current) {
     if (value.type().isFloat()) {
-      return Expressions.cast(Expressions.cast(value, F64), NUMERIC);
-    }
-    return value.type().isNumber() || constant(value).matches("[+-]?\\d+(\\.\\d*)?")
+      Expression wide = Expressions.cast(value, F64);
+return wide instanceof Literal ? wide : new Cast(wide, F64); } else if (value.type().isNumber()) { return value; } return constant(value).matches("[+-]?\\d+(\\.\\d*)?")
         ? current.call(List.of(value))
         : numeric(FirstDialectCasts.cast(value, F64, false, current), current);
   }
@@ -196,13 +196,17 @@ final class FirstDialectCalls {
   /** Rounds halves away from zero. A float that was cast to NUMERIC is rounded as a decimal. */
   private static Expression round(Expression value, Expression digits) {
     return value instanceof Cast cast
-            && cast.type().equals(NUMERIC)
+            && cast.type().equals(F64) && cast.value().type().equals(F64)
             && digits instanceof Literal constant
             && constant.value() instanceof Long n
             && n >= 0
             && n <= EXACT_DIGITS_MAX
-        ? Expressions.cast(value, Type.decimal(Type.MAX_PRECISION, n.intValue()))
-        : Expressions.call(Function.ROUND, unwidened(widen(value, NUMERIC)), digits);
+        ? Expressions.cast(Expressions.cast(value, NUMERIC), Type.decimal(Type.MAX_PRECISION, n.intValue())) : roundAsItIs(unwidened(value), digits); }
+
+/** A decimal keeps its scale if that is smaller than the number of digits. */
+private static Expression roundAsItIs(Expression value, Expression digits) {
+FixedPoint form = FixedPoint.of(FixedPoint.narrow(Expressions.cast(value, value.type().isDecimal() ? NUMERIC : value.type())));
+return form != null && digits instanceof Literal constant && constant.value() instanceof Long n && n >= form.digits() ? value : Expressions.call(Function.ROUND, value, digits);
   }
 
   /** Extracts the EPOCH as an F64, and any other field as a whole number. */

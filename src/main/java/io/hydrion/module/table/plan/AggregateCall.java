@@ -1,5 +1,6 @@
 package io.hydrion.module.table.plan;
 
+import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
@@ -30,22 +31,18 @@ public record AggregateCall(
   /** The aggregate functions. */
   public enum Kind {
     COUNT,
-    /**
-     * The sum, computed as an I64 for integers and with 18 digits for decimals. Overflow is an
-     * error.
-     */
+    /** The sum: an I64 for integers, 18 digits for a DECIMAL, and otherwise of the argument's type. Overflow is an error. */
     SUM,
     MIN,
     MAX,
-    /** The average, which is always an F64. */
+    /** The average, which is a NUMERIC for NUMERIC values, and otherwise an F64. */
     AVG,
     /**
-     * The sample variance, which is NULL for a single value. Like {@link #VAR_POP} and {@link
-     * #PERCENTILE_CONT}, it takes F64 values.
+     * The sample variance, which is NULL for a single value. Like {@link #VAR_POP}, it takes F64 or NUMERIC values.
      */
     VAR_SAMP,
     VAR_POP,
-    /** A percentile that interpolates between the two nearest values. */
+    /** A percentile that interpolates between the two nearest values, which are F64. */
     PERCENTILE_CONT,
     /**
      * A percentile without interpolation: the first value whose cumulative distribution reaches the
@@ -114,9 +111,7 @@ public record AggregateCall(
 
   private static boolean isWrong(Kind kind, Type type) {
     return switch (kind) {
-      case SUM, AVG -> !type.isNumber();
-      case VAR_SAMP,
-          VAR_POP,
+      case SUM, AVG -> !type.isNumber(); case VAR_SAMP, VAR_POP -> !type.equals(Type.F64) && !type.isNumeric(); case
           PERCENTILE_CONT,
           COVAR_SAMP,
           COVAR_POP,
@@ -176,10 +171,7 @@ public record AggregateCall(
     return switch (kind) {
       case COUNT -> Type.I64;
       case MIN, MAX, SINGLE, PERCENTILE_DISC, MODE, STRING_AGG, ARG_MIN, ARG_MAX -> of;
-      case AVG,
-          VAR_SAMP,
-          VAR_POP,
-          PERCENTILE_CONT,
+      case AVG, VAR_SAMP, VAR_POP -> of.isNumeric() ? Type.NUMERIC : Type.F64; case PERCENTILE_CONT,
           COVAR_SAMP,
           COVAR_POP,
           CORR,
@@ -187,10 +179,12 @@ public record AggregateCall(
           REGR_INTERCEPT,
           REGR_R2 ->
           Type.F64;
-      case SUM ->
-          of.isInteger()
-              ? Type.I64
-              : of.isFloat() ? Type.F64 : Type.decimal(Type.MAX_PRECISION, of.scale());
+      case SUM -> switch (of.kind()) {
+case F32, F64 -> Type.F64;
+case NUMERIC -> Type.NUMERIC;
+case DECIMAL -> of.isFixedPoint() ? of : Type.decimal(Type.MAX_PRECISION, of.scale());
+default -> Type.I64;
+};
     };
   }
 }

@@ -96,7 +96,7 @@ final class BinaryCopyDecoder extends CopyDecoder {
   }
 
   private String text(byte[] value, ResultColumn target) {
-    // A column that was declared as smallint is an integer here, which the client need not know.
+    // An earlier version has made a smallint column an integer, which the client need not know.
     boolean isSmall = target.oid() == PostgresType.INT4.oid() && value.length == Short.BYTES;
     try {
       int oid = isSmall ? PostgresType.INT2.oid() : target.oid();

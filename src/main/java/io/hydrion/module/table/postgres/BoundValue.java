@@ -4,6 +4,7 @@ import static io.hydrion.module.table.postgres.PostgresException.INVALID_BINARY;
 import static io.hydrion.module.table.postgres.PostgresException.INVALID_TEXT;
 import static java.util.Objects.requireNonNull;
 
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.PostgresType;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
@@ -29,8 +30,8 @@ import org.jspecify.annotations.Nullable;
  */
 @SuppressWarnings("ArrayRecordComponent")
 record BoundValue(int oid, boolean isBinary, byte @Nullable [] bytes) {
-  /** Bounds the digits and the exponent of a binary {@code numeric}, generously for any F64. */
-  private static final int NUMERIC_DIGITS_MAX = 300;
+  /** Bounds the digits and the exponent of a binary {@code numeric}, generously for any NUMERIC. */
+  private static final int NUMERIC_DIGITS_MAX = Numerics.DIGITS_MAX;
 
   /** A {@code uuid} without hyphens, as psycopg sends it. */
   private static final Pattern UUID_DIGITS =
@@ -108,7 +109,7 @@ record BoundValue(int oid, boolean isBinary, byte @Nullable [] bytes) {
             case UUID -> new UUID(in.getLong(), in.getLong());
             case FLOAT4 -> in.getFloat();
             case FLOAT8 -> in.getDouble();
-            case NUMERIC -> readNumeric(in).toPlainString();
+            case NUMERIC -> Numerics.format(readNumeric(in));
             case DATE -> ValueText.format(Type.DATE, in.getInt() + PostgresWriter.EPOCH_DAY);
             case TIMESTAMP, TIMESTAMPTZ ->
                 ValueText.format(
@@ -124,14 +125,15 @@ record BoundValue(int oid, boolean isBinary, byte @Nullable [] bytes) {
     }
   }
 
-  private static BigDecimal readNumeric(ByteBuffer in) {
+  private static Number readNumeric(ByteBuffer in) {
     int digits = in.getChar();
     int weight = in.getShort();
     int sign = in.getChar();
     int scale = in.getChar();
+if (sign == PostgresWriter.NUMERIC_NAN) { return Double.NaN; } else if (sign == PostgresWriter.NUMERIC_INFINITY) { return Double.POSITIVE_INFINITY; } else if (sign == PostgresWriter.NUMERIC_MINUS_INFINITY) { return Double.NEGATIVE_INFINITY; }
     if (Math.max(Math.max(digits, Math.abs(weight)), scale / 4) > NUMERIC_DIGITS_MAX
         || (sign & ~PostgresWriter.NUMERIC_NEGATIVE) != 0) {
-      throw invalid(PostgresType.NUMERIC); // other signs stand for NaN and the infinities
+      throw invalid(PostgresType.NUMERIC); 
     }
     BigDecimal value = BigDecimal.ZERO;
     for (int i = 0; i < digits; i++) {

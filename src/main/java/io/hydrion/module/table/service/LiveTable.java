@@ -202,7 +202,7 @@ final class LiveTable {
     int time = placeholder.fields().indexOf(new Field(SeriesSource.TIME, Type.TIMESTAMPTZ));
     long fromMillis = Math.max(0, usage.min(time) / 1000);
     long toMicros = usage.max(time);
-    boolean hasStringKey = placeholder.fields().getFirst().type().storage() == Type.Storage.BYTES;
+    boolean hasStringKey = placeholder.fields().getFirst().type().isString();
     List<Object> keys = hasStringKey ? usage.values(0) : null;
     return new Demand(
         names(schema),

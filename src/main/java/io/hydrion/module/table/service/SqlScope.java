@@ -1,5 +1,6 @@
 package io.hydrion.module.table.service;
 
+import io.hydrion.module.table.migration.SecondDialect;
 import io.hydrion.execution.Request;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.Query;
@@ -258,8 +259,7 @@ final class SqlScope {
           (select, settings) -> plan(select, named(text, tables), tables, settings, view);
       List<Field> saved = view.columnsOf(view.name());
       if (version == FirstDialect.VERSION || FirstDialect.isEvident(text, saved, planner)) {
-        return FirstDialect.plan(text, saved, planner);
-      }
+        return FirstDialect.plan(text, saved, planner); } return SecondDialect.plan(text, saved, reader, planner);
     }
     return planDefinition(text, tables, view, reader);
   }

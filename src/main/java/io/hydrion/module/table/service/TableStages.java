@@ -1,5 +1,6 @@
 package io.hydrion.module.table.service;
 
+import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.execution.Request;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
@@ -80,7 +81,9 @@ final class TableStages {
   private record Reduction(Kind kind, boolean distinct, Item of) {
     AggregateCall call(Plan input, ExpressionParser parser) {
       boolean rows = of.text.equals("*");
-      return new AggregateCall(kind, rows ? null : of.of(input, parser), distinct);
+      Expression value = rows ? null : of.of(input, parser);
+if (value != null && value.type().isDecimal() && (kind == Kind.SUM || kind == Kind.AVG)) { value = Expressions.cast(value, Type.NUMERIC); }
+return new AggregateCall(kind, value, distinct);
     }
 
     String name() {

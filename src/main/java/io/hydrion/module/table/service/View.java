@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record View(CatalogEntry entry) {
   /** The version is also that of the SQL dialect in which the query is written (decision 251). */
-  public static final FormatVersion FORMAT = new FormatVersion("SQL view", 2);
+  public static final FormatVersion FORMAT = new FormatVersion("SQL view", 3);
 
   /** The version of a view that may be written in dialect 1 or 2. */
   static final int UNKNOWN = 0;

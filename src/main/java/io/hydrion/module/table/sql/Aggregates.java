@@ -1,5 +1,9 @@
 package io.hydrion.module.table.sql;
 
+import java.math.BigDecimal;
+import io.hydrion.module.table.data.NumericMath;
+import io.hydrion.module.table.data.Numerics;
+import io.hydrion.module.table.expression.RowFunction;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
@@ -42,7 +46,10 @@ final class Aggregates {
   private static final SqlOperandTypeChecker ANY_AND_SEPARATOR =
       OperandTypes.family(List.of(SqlTypeFamily.ANY, SqlTypeFamily.CHARACTER), i -> i == 1);
 
-  static final List<SqlOperator> OWN =
+  /** The standard deviation for a NUMERIC variance, which has the same scale. */
+private static final RowFunction DEVIATION = new RowFunction("STDDEV", Type.NUMERIC, List.of(Type.NUMERIC), a -> Numerics.encode(a.numeric(0) instanceof BigDecimal variance ? NumericMath.sqrt(variance, variance.scale()) : a.numeric(0)));
+
+static final List<SqlOperator> OWN =
       List.of(
           statistic("VARIANCE", Kind.VAR_SAMP),
           statistic("VAR_SAMP", Kind.VAR_SAMP),
@@ -141,9 +148,8 @@ final class Aggregates {
    * Translates a Calcite aggregate call into an {@link AggregateCall}.
    *
    * @param a the arguments, over the columns of {@code input}
-   */
-  static AggregateCall call(
-      SqlOperator function, List<Expression> a, boolean distinct, List<SortKey> order, Plan input) {
+* @param sumsExactly whether a SUM of integers is a NUMERIC
+*/ static AggregateCall call(SqlOperator function, List<Expression> a, boolean sumsExactly, boolean distinct, List<SortKey> order, Plan input) {
     Kind kind = kind(function);
     Expression second = a.size() > 1 ? a.get(1) : null;
     Literal parameter =
@@ -162,10 +168,11 @@ final class Aggregates {
     Expression argument = a.getFirst();
     Type type =
         switch (kind) {
-          case VAR_SAMP, VAR_POP, PERCENTILE_CONT -> Type.F64;
+          case VAR_SAMP, VAR_POP -> argument.type().isExact() ? Type.NUMERIC : Type.F64;
+case AVG -> argument.type().isExact() ? Type.NUMERIC : argument.type();
+case PERCENTILE_CONT -> Type.F64;
           case STRING_AGG -> Type.TEXT;
-          case SUM -> argument.type().equals(Type.BOOL) ? Type.I64 : argument.type();
-          default -> kind.isBivariate() ? Type.F64 : argument.type();
+          case SUM -> argument.type().equals(Type.BOOL) ? Type.I64 : argument.type().isDecimal() || (argument.type().isInteger() && sumsExactly) ? Type.NUMERIC : argument.type(); default -> kind.isBivariate() ? Type.F64 : argument.type();
         };
     List<SortKey> keys =
         function.getName().endsWith(DESCENDING) ? List.of(SortKey.descending(argument)) : order;
@@ -197,7 +204,7 @@ final class Aggregates {
    * the variance.
    */
   static Expression result(
-      SqlOperator function, RelDataType declared, List<Expression> arguments, Expression column) {
+      SqlOperator function, List<Expression> arguments, Expression column) {
     // The engine adds REAL values as F64.
     boolean isReal =
         function.getName().contains("SUM") && arguments.getLast().type().equals(Type.F32);
@@ -206,14 +213,8 @@ final class Aggregates {
       return Expressions.coalesce(
           List.of(value, Expressions.cast(Expressions.literal(0), value.type())));
     }
-    Expression result =
-        function.getName().startsWith("STDDEV") ? Expressions.call(Function.SQRT, value) : value;
-    // The engine computes all averages and variances as F64.
-    Type type = SqlTypes.of(declared);
-    return result.type().equals(Type.F64) && type.equals(Type.NUMERIC)
-        ? Expressions.cast(result, type)
-        : result;
-  }
+    if (!function.getName().startsWith("STDDEV")) { return value; }
+return value.type().isNumeric() ? DEVIATION.call(value) : Expressions.call(Function.SQRT, value); }
 
   /** As in PostgreSQL, a NULL separator is an empty one. */
   private static Literal separator(Expression e, Plan input) {

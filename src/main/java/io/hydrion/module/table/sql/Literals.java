@@ -1,5 +1,6 @@
 package io.hydrion.module.table.sql;
 
+import java.math.BigDecimal;
 import io.hydrion.module.table.data.DatePattern;
 import io.hydrion.module.table.data.ParsedTime;
 import io.hydrion.module.table.data.Type;
@@ -18,7 +19,9 @@ import org.apache.calcite.rex.RexLiteral;
 import org.apache.calcite.rex.RexNode;
 import org.apache.calcite.rex.RexUtil;
 import org.apache.calcite.sql.SqlCollation;
+import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlLiteral;
+import org.apache.calcite.sql.SqlNumericLiteral;
 import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlUnknownLiteral;
 import org.apache.calcite.sql.parser.SqlParserPos;
@@ -78,8 +81,17 @@ final class Literals {
         position);
   }
 
-  /**
-   * Returns an expression builder whose string literals compare in UTF-8 order. Java's UTF-16 order
+  /** Returns whether a number must be hidden from Calcite. It takes one with an exponent for a float, rounds a long one, and simplifies {@code x * 1.0} and {@code x + 0.0} to an x with fewer digits. */
+static boolean isMisread(SqlNumericLiteral literal, SqlNode parent) {
+BigDecimal number = literal.getValueAs(BigDecimal.class);
+if (!literal.isExact()) { return true; }
+if (literal.isInteger()) { return number.toBigInteger().bitLength() >= Long.SIZE; }
+return Math.max(number.precision(), number.scale()) > Type.MAX_PRECISION
+|| (parent.isA(SqlKind.BINARY_ARITHMETIC) && (number.signum() == 0 || number.compareTo(BigDecimal.ONE) == 0));
+}
+
+/**
+* Returns an expression builder whose string literals compare in UTF-8 order. Java's UTF-16 order
    * would put emoji before some letters.
    */
   static RexBuilder builder(SqlTypes types) {
@@ -99,8 +111,10 @@ final class Literals {
             from == Operators.TIMESTAMPTZ
                 || to == Operators.TIMESTAMPTZ
                 || (SqlTypeUtil.isCharacter(value.getType()) && SqlTypeUtil.isDatetime(type));
-        return needsSettings && from != to && !RexUtil.isNullLiteral(value, true)
-            ? makeCall(type, Operators.CAST, List.of(value))
+        // It would also pad a number with zeros, which hides how many it has of its own.
+boolean hasZeros = to == SqlTypeName.DECIMAL && value.getType().getPrecision() < SqlTypes.NUMERIC_PRECISION && value instanceof RexLiteral literal && literal.getValue() instanceof BigDecimal number && number.scale() > Math.max(0, number.stripTrailingZeros().scale()) && type.getScale() != number.scale();
+return hasZeros || (needsSettings && from != to && !RexUtil.isNullLiteral(value, true))
+            ? makeCall(hasZeros ? types.of(Type.NUMERIC, type.isNullable()) : type, Operators.CAST, List.of(value))
             : super.makeCast(position, type, value, matchesNullability, isSafe, format);
       }
 

@@ -406,17 +406,7 @@ final class Operators implements SqlOperatorTable {
       if (name != null) {
         call.setOperand(1, new SqlDataTypeSpec(name, type.getParserPosition()));
       }
-      // A float is read from its digits, which may be more than a NUMERIC has.
-      if (name != null
-          && Set.of("DOUBLE", "REAL", "FLOAT").contains(name.getTypeName().getSimple())
-          && call.operand(0) instanceof SqlNumericLiteral number
-          && number.isExact()
-          && !number.isInteger()) {
-        call.setOperand(
-            0,
-            SqlLiteral.createCharString(
-                number.getValueAs(BigDecimal.class).toString(), number.getParserPosition()));
-      }
+      
     }
     boolean hasUnit = DIFFERENCE.matcher(call.getOperator().getName()).matches();
     if (hasUnit) {
@@ -435,12 +425,9 @@ final class Operators implements SqlOperatorTable {
     if (isPlainNumeric(type)) {
       return typeName(Type.NUMERIC, position);
     }
-    // Narrow integers keep their names, because TRY_CAST must refuse them.
-    Type known = Set.of("TINYINT", "SMALLINT").contains(written) ? null : TypeNames.find(written);
-    return known == null
-        ? null
-        : new SqlBasicTypeNameSpec(
-            written.equals("INT2") ? SqlTypeName.SMALLINT : SqlTypes.name(known), position);
+    // TINYINT keeps its name, because TRY_CAST must refuse it.
+Type known = written.equals("TINYINT") ? null : TypeNames.find(written);
+return known == null ? null : new SqlBasicTypeNameSpec(SqlTypes.name(known), position);
   }
 
   /** Whether a type is a NUMERIC or DECIMAL without a precision. */

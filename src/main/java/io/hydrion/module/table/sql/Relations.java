@@ -1,5 +1,6 @@
 package io.hydrion.module.table.sql;
 
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
@@ -334,7 +335,7 @@ final class Relations {
     return input instanceof Plan.Project project ? project.expressions() : input.columns();
   }
 
-  private static AggregateCall call(org.apache.calcite.rel.core.AggregateCall call, Plan input) {
+  private AggregateCall call(org.apache.calcite.rel.core.AggregateCall call, Plan input) {
     List<Expression> a = new ArrayList<>();
     call.getArgList().forEach(column -> a.add(input.column(column)));
     List<SortKey> order = keys(call.getCollation(), input);
@@ -352,7 +353,7 @@ final class Relations {
               List.of(new Branch(input.column(call.filterArg), counted)),
               new Literal(counted.type(), null)));
     }
-    return Aggregates.call(call.getAggregation(), a, call.isDistinct(), order, input);
+    return Aggregates.call(call.getAggregation(), a, scalars.sumsExactly(call.getType()), call.isDistinct(), order, input);
   }
 
   // ---- windows
@@ -395,7 +396,7 @@ final class Relations {
   private Expression result(
       SqlOperator function, RelDataType type, List<Expression> arguments, Expression value) {
     return scalars.inDialect(
-        function, type, List.of(value), a -> Aggregates.result(function, type, arguments, value));
+        function, type, List.of(value), a -> Aggregates.result(function, arguments, value));
   }
 
   private WindowCall call(
@@ -430,7 +431,7 @@ final class Relations {
           new WindowCall.Nth(a.getFirst(), count(a.getLast(), 1, input), call.ignoreNulls, frame);
       default ->
           new WindowCall.Running(
-              Aggregates.call(call.getOperator(), a, call.distinct, List.of(), input), frame);
+              Aggregates.call(call.getOperator(), a, scalars.sumsExactly(call.getType()), call.distinct, List.of(), input), frame);
     };
   }
 
@@ -475,7 +476,7 @@ final class Relations {
             ? inputs.get(column.getIndex())
             : offset instanceof RexLiteral constant ? Scalars.literal(constant) : null;
     if (!(by instanceof Literal distance)
-        || !(distance.value() instanceof Number n)
+        || !((distance.value() instanceof byte[] bytes && by.type().isNumeric() ? Numerics.decode(bytes) : distance.value()) instanceof Number n)
         || n.doubleValue() < 0) {
       throw TableException.invalid("the bound of a frame is a constant that is not negative");
     }
@@ -619,7 +620,10 @@ final class Relations {
     Schema.Builder schema = Schema.builder();
     List<Type> types = new ArrayList<>();
     for (int i = 0; i < names.size(); i++) {
-      types.add(SqlTypes.of(values.getRowType().getFieldList().get(i).getType()));
+      int column = i;
+Type type = SqlTypes.of(values.getRowType().getFieldList().get(i).getType());
+boolean hasNumber = values.getTuples().stream().anyMatch(row -> !row.get(column).isNull());
+types.add(type.isDecimal() && hasNumber ? Type.NUMERIC : type);
       schema.nullable("c" + i, types.get(i));
     }
     Rows rows = new Rows(schema.build());

@@ -109,8 +109,7 @@ final class Rewrites {
     if (node instanceof SqlUnknownLiteral literal) {
       return Literals.time(literal);
     }
-    if (node instanceof SqlNumericLiteral number && !number.isExact()) {
-      // A literal with an exponent is a decimal too.
+    if (node instanceof SqlNumericLiteral number && Literals.isMisread(number, parent)) {
       return ScalarFunctions.createCall(
           "$NUMERIC",
           position,
@@ -284,6 +283,10 @@ final class Rewrites {
   }
 
   private static @Nullable SqlNode inArray(SqlBasicCall in, SqlNodeList list) {
+if (list.size() == 1 && list.getFirst() instanceof SqlBasicCall array && array.getOperator().getName().equals(PostgresSyntax.ELEMENTS)) {
+in.setOperand(1, Coercion.asArray(array.getOperandList()));
+return null;
+}
     if (list.size() != 1
         || !(list.getFirst() instanceof SqlBasicCall array)
         || !array.getOperator().getName().equals(PostgresSyntax.ARRAY)
@@ -418,8 +421,7 @@ final class Rewrites {
       return Operators.EPOCH_OF_MINUS.createCall(position, ((SqlCall) from).getOperandList());
     }
     return isInterval(from)
-        ? SqlStdOperatorTable.DIVIDE.createCall(
-            position, length(from), SqlLiteral.createExactNumeric("1000000.0", position))
+        ? SqlStdOperatorTable.MULTIPLY.createCall(position, length(from), SqlLiteral.createExactNumeric("0.000001", position))
         : Operators.EXTRACT.createCall(
             position, SqlLiteral.createCharString("EPOCH", position), from);
   }

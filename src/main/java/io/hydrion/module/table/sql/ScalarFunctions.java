@@ -74,7 +74,7 @@ final class ScalarFunctions {
    */
   private record Row(@Nullable SqlOperator operator, InSession translation) {}
 
-  private static final int PADDED_DIGITS_MAX = 6;
+  
 
   /** The scalar functions, by upper-case name. Not modified after class initialization. */
   private static final Map<String, Row> ROWS = new HashMap<>();
@@ -91,7 +91,11 @@ final class ScalarFunctions {
 
   private static void addNumbers() {
     standard("ROUND", ScalarFunctions::round);
-    standard("ABS SQRT EXP LN LOG10 POWER");
+    standard("ABS");
+for (Function function : List.of(Function.SQRT, Function.EXP, Function.LN, Function.LOG10)) {
+add(function, ScalarFunctions::inexactType, 1, DOUBLE);
+}
+add(Function.POWER, ScalarFunctions::inexactType, 2, DOUBLE, DOUBLE);
 
     add(Operators.REMAINDER, call(Function.MODULO));
     add(
@@ -108,8 +112,8 @@ final class ScalarFunctions {
           BIGINT,
           BIGINT);
     }
-    add("POW", call(Function.POWER), ReturnTypes.DOUBLE, 2, DOUBLE, DOUBLE);
-    add("LOG", ScalarFunctions::log, ReturnTypes.DOUBLE_FORCE_NULLABLE, 1, DOUBLE, DOUBLE);
+    add("POW", call(Function.POWER), ScalarFunctions::inexactType, 2, DOUBLE, DOUBLE);
+    add("LOG", ScalarFunctions::log, ScalarFunctions::inexactType, 1, DOUBLE, DOUBLE);
     add("TRUNC", ScalarFunctions::trunc, ReturnTypes.ARG0, 1, DOUBLE, BIGINT);
     add(extreme("GREATEST"), unified(Expressions::greatest));
     add(extreme("LEAST"), unified(Expressions::least));
@@ -242,9 +246,9 @@ final class ScalarFunctions {
             "$IN_ARRAY", ReturnTypes.BOOLEAN_FORCE_NULLABLE, OperandTypes.ONE_OR_MORE),
         ScalarFunctions::inArray);
     add(
-        SqlBasicFunction.create("$NUMERIC", ScalarFunctions::numericType, OperandTypes.ANY)
+        SqlBasicFunction.create("$NUMERIC", call -> Operators.type(call, Type.NUMERIC), OperandTypes.ANY)
             .withOperandTypeInference(Operators.parameters(List.of(SqlTypeName.DECIMAL))),
-        ScalarFunctions::numeric);
+        (a, settings) -> SqlCasts.cast(a.getFirst(), Type.NUMERIC, settings));
   }
 
   // ---- registering functions
@@ -336,17 +340,11 @@ final class ScalarFunctions {
     return ((SqlTypes) call.getTypeFactory()).of(isTime ? Type.I64 : Type.TIMESTAMP, true);
   }
 
-  /**
-   * Calcite's idea of a scale may be too small, since {@link Scalars} skips the implicit casts that
-   * would round.
-   */
-  private static RelDataType numericType(SqlOperatorBinding call) {
-    RelDataType from = call.getOperandType(0);
-    SqlTypes types = (SqlTypes) call.getTypeFactory();
-    return SqlTypeUtil.isIntType(from)
-        ? types.wholeDecimal(from.isNullable())
-        : SqlTypeUtil.isDecimal(from) ? from : types.of(Type.NUMERIC, from.isNullable());
-  }
+  /** Returns the type of a rounded result: NUMERIC if it comes from decimals, and otherwise F64. */
+private static RelDataType inexactType(SqlOperatorBinding call) {
+SqlTypes types = (SqlTypes) call.getTypeFactory();
+return types.of(types.numericOf(call.collectOperandTypes()) == null ? Type.F64 : Type.NUMERIC, true);
+}
 
   /** Creates the syntax node for a call of a registered function. */
   static SqlNode createCall(String name, SqlParserPos position, List<SqlNode> arguments) {
@@ -383,36 +381,12 @@ final class ScalarFunctions {
     return Expressions.call(Function.LENGTH, Expressions.cast(a.getFirst(), Type.BYTES));
   }
 
-  /** Converts to a decimal without rounding. A constant text is read like a literal. */
-  private static Expression numeric(List<Expression> a, TimeSettings settings) {
-    Expression value = a.getFirst();
-    if (value instanceof Literal constant
-        && constant.value() instanceof byte[] text
-        && Bytes.string(text)
-            .strip()
-            .matches("[+-]?\\d{1,999}(\\.\\d{0,999})?([eE][+-]?\\d{1,3})?")) {
-      return Parameters.exact(new BigDecimal(Bytes.string(text).strip()));
-    }
-    return value.type().isNumber() && !value.type().isFloat()
-        ? value
-        : SqlCasts.cast(value, Type.NUMERIC, settings);
-  }
-
-  /**
-   * Translates ROUND. A rounded decimal has the given number of digits after the point, unless they
-   * are so many that too few would be left before it.
-   */
-  private static Expression round(List<Expression> a) {
-    Expression rounded = Expressions.call(Function.ROUND, a);
-    return !rounded.type().equals(Type.F64)
-            && a.size() == 2
-            && a.get(1) instanceof Literal digits
-            && digits.value() instanceof Long n
-            && n > 0
-            && n <= PADDED_DIGITS_MAX
-        ? Expressions.cast(rounded, Type.decimal(Type.MAX_PRECISION, n.intValue()))
-        : rounded;
-  }
+  /** Translates ROUND. With a number of digits, it takes an integer as a decimal. */
+private static Expression round(List<Expression> a) {
+return a.size() == 2 && a.getFirst().type().isInteger()
+? Expressions.call(Function.ROUND, Expressions.cast(a.getFirst(), Type.NUMERIC), a.getLast())
+: Expressions.call(Function.ROUND, a);
+}
 
   /** Where a function has no variant for a DATE, PostgreSQL takes it for a TIMESTAMPTZ. */
   private static Expression instantIfDate(Expression time, TimeSettings settings) {
@@ -490,9 +464,7 @@ final class ScalarFunctions {
             ? Bytes.string(text)
             : "";
     Type type =
-        word.matches("NUMERIC|DECIMAL")
-            ? Type.decimal(Type.MAX_PRECISION, 0)
-            : TypeNames.find(word);
+        word.matches("NUMERIC|DECIMAL") ? Type.NUMERIC : TypeNames.find(word);
     return type == null || type.equals(Type.TEXT) ? tested : type;
   }
 
@@ -536,18 +508,16 @@ final class ScalarFunctions {
 
   /** Translates {@code LOG(base, x)}, and {@code LOG(x)}, which uses base 10. */
   private static Expression log(List<Expression> a) {
-    Expression decimal = Expressions.call(Function.LOG10, a.getLast());
-    return a.size() == 1
-        ? decimal
-        : Expressions.call(
-            Function.DIVIDE, decimal, Expressions.call(Function.LOG10, a.getFirst()));
-  }
+    return a.size() == 1 ? Expressions.call(Function.LOG10, a) : Expressions.call(Function.LOG, a.stream().map(e -> e.type().isInteger() ? Expressions.cast(e, Type.NUMERIC) : e).toList()); }
 
-  /** Rounds towards zero, to a constant number of digits after the point. */
+  /** Rounds towards zero, to a number of digits after the point, which for a float is constant. */
   private static Expression trunc(List<Expression> a) {
     Expression value = Expressions.repeated(a.getFirst());
     Expression digits = a.size() == 1 ? Expressions.literal(0) : Rewriter.fold(a.get(1));
-    if (!(digits instanceof Literal constant)
+if (!value.type().isFloat()) {
+return value.type().isInteger() && a.size() == 1 ? value : Expressions.call(Function.TRUNC, Expressions.cast(value, Type.NUMERIC), digits);
+}
+if (!(digits instanceof Literal constant)
         || !constant.type().isInteger()
         || !(constant.value() instanceof Long n)
         || n < 0
@@ -555,8 +525,7 @@ final class ScalarFunctions {
       throw TableException.invalid(
           "TRUNC needs a constant number of digits, 0 to %d", Type.MAX_PRECISION);
     }
-    if (value.type().isFloat()) {
-      Expression factor = Expressions.literal(Decimals.power(n.intValue()));
+    Expression factor = Expressions.literal(Decimals.power(n.intValue()));
       Expression scaled = Expressions.call(Function.MULTIPLY, value, factor);
       // Leave values above 2^52 unchanged: they have no fractional part, and scaling them might
       // overflow.
@@ -574,16 +543,7 @@ final class ScalarFunctions {
       Expression isKept =
           n == 0 ? isWhole : Expressions.or(isWhole, Expressions.equal(rounded, value));
       return Expressions.choose(
-          List.of(new Branch(isKept, value)), Expressions.call(Function.DIVIDE, whole, factor));
-    }
-    if (n >= value.type().scale()) {
-      return value;
-    }
-    Expression step = Expressions.literal(BigDecimal.valueOf(1, n.intValue()));
-    Expression rest = Expressions.call(Function.MODULO, value, step);
-    return Expressions.call(
-        Function.ROUND, Expressions.call(Function.SUBTRACT, value, rest), digits);
-  }
+          List.of(new Branch(isKept, value)), Expressions.call(Function.DIVIDE, whole, factor)); }
 
   /**
    * Translates CONCAT_WS by prefixing each non-NULL value with the separator, and then removing the

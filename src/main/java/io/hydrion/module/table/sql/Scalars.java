@@ -1,5 +1,7 @@
 package io.hydrion.module.table.sql;
 
+import io.hydrion.module.table.data.Casts;
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.Comparison;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
@@ -138,16 +140,16 @@ final class Scalars {
     }
     return switch (type.kind()) {
       case BOOL -> RexLiteral.booleanValue(literal) ? Expressions.TRUE : Expressions.FALSE;
-      case I32, I64 -> Expressions.literal(value(literal, BigDecimal.class).longValueExact());
+      case I16, I32, I64 -> Expressions.literal(value(literal, BigDecimal.class).longValueExact());
       case F32 ->
           (Literal) Expressions.cast(Expressions.literal(value(literal, Double.class)), type);
       case F64 -> Expressions.literal(value(literal, Double.class));
-      case NUMERIC -> {
-        BigDecimal number = value(literal, BigDecimal.class).stripTrailingZeros();
-        yield Expressions.literal(number.setScale(Math.max(0, number.scale())));
-      }
-      case TIMESTAMPTZ -> throw unsupported(literal.toString());
-      case DECIMAL -> Expressions.literal(value(literal, BigDecimal.class));
+      case DECIMAL, NUMERIC -> {
+// Calcite has padded a number that it has converted to NUMERIC.
+BigDecimal number = value(literal, BigDecimal.class);
+yield Expressions.literal(type.equals(Type.NUMERIC) ? number.stripTrailingZeros() : number);
+}
+case TIMESTAMPTZ -> throw unsupported(literal.toString());
       case DATE -> new Literal(type, (long) value(literal, Integer.class));
       case TIMESTAMP -> Expressions.literal(type, value(literal, TimestampString.class).toString());
       case TEXT -> Expressions.literal(value(literal, String.class));
@@ -233,8 +235,19 @@ final class Scalars {
     }
     boolean isChain = call.getOperator().equals(SqlStdOperatorTable.CONCAT);
     List<Expression> arguments = all(isChain ? chain(call) : call.getOperands(), columns);
-    return inDialect(call.getOperator(), call.getType(), arguments, a -> apply(call, a));
-  }
+    Expression result = inDialect(call.getOperator(), call.getType(), arguments, a -> apply(call, a));
+// The engine computes all integers in 64 bits.
+return call.getType().getSqlTypeName() == SqlTypeName.SMALLINT && parameters.dialect() == null && result instanceof Expression.Call ? Expressions.cast(result, Type.I16) : result; }
+
+/** Returns our type for one of Calcite's. Earlier dialects take a SMALLINT for an INTEGER. */
+private Type typeOf(RelDataType type) {
+return type.getSqlTypeName() == SqlTypeName.SMALLINT && parameters.dialect() != null ? Type.I32 : SqlTypes.of(type);
+}
+
+/** Returns whether an aggregate's integers are added up as decimals, which a SUM of earlier dialects does not. */
+boolean sumsExactly(RelDataType result) {
+return SqlTypeUtil.isDecimal(result) && parameters.dialect() == null;
+}
 
   /** Translates a call as the statement's dialect does. */
   Expression inDialect(
@@ -242,7 +255,7 @@ final class Scalars {
     Dialect earlier = parameters.dialect();
     return earlier == null
         ? current.call(a)
-        : earlier.call(Bytes.upper(operator.getName()), a, SqlTypes.of(type), current);
+        : earlier.call(Bytes.upper(operator.getName()), a, typeOf(type), current);
   }
 
   private Expression apply(RexCall call, List<Expression> a) {
@@ -302,7 +315,7 @@ final class Scalars {
     }
     return SqlTypeUtil.isIntType(call.getType())
         ? Expressions.call(Function.QUOTIENT, a)
-        : Expressions.cast(Expressions.call(Function.DIVIDE, a), Type.NUMERIC);
+        : Expressions.call(Function.DIVIDE, Expressions.cast(a.getFirst(), Type.NUMERIC), a.getLast());
   }
 
   /**
@@ -317,7 +330,7 @@ final class Scalars {
       return result;
     }
     return switch (name) {
-      case "$CAST" -> implicitCast(a.getFirst(), SqlTypes.of(call.getType()));
+      case "$CAST" -> implicitCast(a.getFirst(), typeOf(call.getType()));
       case "$DECODE" -> Expressions.cast(a.getFirst(), Type.TEXT);
       case "NOW", "CURRENT_TIMESTAMP", "LOCALTIMESTAMP" -> {
         if (!a.isEmpty()) {
@@ -392,7 +405,7 @@ final class Scalars {
         switch (type.storage()) {
           case LONG -> 0L;
           case DOUBLE -> 0.0;
-          case BYTES -> new byte[0];
+          case BYTES -> type.isNumeric() ? Numerics.encode(0, type.scale()) : new byte[0];
         };
     return Expressions.coalesce(List.of(value, new Literal(type, some)));
   }
@@ -406,45 +419,26 @@ final class Scalars {
     return Expressions.choose(branches, a.getLast());
   }
 
-  private Expression cast(RexCall call, Expression value) {
-    Type type = SqlTypes.of(call.getType());
-    // Skip implicit casts that would lose precision. Calcite intends them to widen, but does not
-    // know the actual precision of a parameter or a sum.
-    boolean rounds =
-        type.isNumber()
-            && !type.isFloat()
-            && (value.type().isFloat() || value.type().scale() > type.scale());
-    if (type.equals(Type.NUMERIC) && value.type().isNumber()) {
-      return value;
-    }
-    if (type.isTime() || !value.type().isNumber()) {
-      return SqlCasts.cast(value, type, settings);
-    }
-    Type widest = type.isFloat() ? Type.F64 : Type.I64;
-    if (rounds || ((type.isInteger() || type.isFloat()) && value.type().equals(widest))) {
-      return value;
-    }
-    boolean same = type.kind() == value.type().kind() && type.scale() == value.type().scale();
-    return same && value.type().precision() >= type.precision()
-        ? value
-        : Expressions.cast(
-            value,
-            type.kind() == Type.Kind.DECIMAL
-                ? Type.decimal(Type.MAX_PRECISION, type.scale())
-                : type);
-  }
+  /** Translates a cast that Calcite has added. It is meant to widen, so it is skipped if the value, whose actual type Calcite may not know, could lose digits. */
+private Expression cast(RexCall call, Expression value) {
+Type type = typeOf(call.getType());
+Type from = value.type();
+if (!type.isNumber() || !from.isNumber()) {
+return SqlCasts.cast(value, type, settings);
+} else if (type.isDecimal()) {
+boolean isInteger = SqlTypeUtil.isIntType(call.getOperands().getFirst().getType());
+return isInteger && from.isInteger() ? Expressions.cast(value, Type.NUMERIC) : value;
+}
+boolean widens = type.isFloat() ? !from.equals(Type.F64) : Casts.isLossless(from, type);
+return widens ? Expressions.cast(value, type) : value;
+}
 
   /**
    * Translates TRY_CAST, rejecting target types that tables lack. An ordinary cast uses the closest
    * supported type, but for TRY_CAST its different range would change which values become NULL.
    */
   private Expression tryCast(Expression value, RelDataType to) {
-    SqlTypeName name = to.getSqlTypeName();
-    if (name == SqlTypeName.TINYINT
-        || name == SqlTypeName.SMALLINT
-        || (name == SqlTypeName.DECIMAL
-            && to.getPrecision() > Type.MAX_PRECISION
-            && to.getScale() <= Type.MAX_PRECISION)) {
+    if (to.getSqlTypeName() == SqlTypeName.TINYINT) {
       throw SqlState.FEATURE_NOT_SUPPORTED.error("there is no type %s in tables", to);
     }
     Type type = SqlTypes.of(to);

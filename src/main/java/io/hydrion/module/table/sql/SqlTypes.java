@@ -1,5 +1,6 @@
 package io.hydrion.module.table.sql;
 
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -28,10 +29,8 @@ final class SqlTypes extends SqlTypeFactoryImpl {
   /** The maximum total number of columns in all relations examined while planning one statement. */
   private static final int COLUMNS_MAX = 1_000_000;
 
-  /**
-   * Calcite sees a NUMERIC as a decimal with more digits after the point than a DECIMAL can have.
-   */
-  static final int NUMERIC_PRECISION = 38;
+  /** Calcite sees a NUMERIC as a decimal with more digits than a type may declare. */
+static final int NUMERIC_PRECISION = Numerics.DIGITS_MAX + 1;
 
   static final int NUMERIC_SCALE = 20;
 
@@ -62,9 +61,7 @@ final class SqlTypes extends SqlTypeFactoryImpl {
     @Override
     public int getMaxPrecision(SqlTypeName name) {
       return switch (name) {
-        // Allow a DECIMAL precision high enough that Calcite never rounds. The actual precision is
-        // known only when the plan is used.
-        case DECIMAL -> 4 * Type.MAX_PRECISION;
+        case DECIMAL -> NUMERIC_PRECISION;
         case TIMESTAMP, TIMESTAMP_WITH_LOCAL_TIME_ZONE -> MICROSECONDS;
         default -> super.getMaxPrecision(name);
       };
@@ -72,7 +69,7 @@ final class SqlTypes extends SqlTypeFactoryImpl {
 
     @Override
     public int getMaxScale(SqlTypeName name) {
-      return name == SqlTypeName.DECIMAL ? 2 * Type.MAX_PRECISION : super.getMaxScale(name);
+      return name == SqlTypeName.DECIMAL ? Numerics.DIGITS_MAX : super.getMaxScale(name);
     }
 
     @Override
@@ -90,9 +87,24 @@ final class SqlTypes extends SqlTypeFactoryImpl {
       return switch (argument.getSqlTypeName()) {
         case TINYINT, SMALLINT, INTEGER -> ((SqlTypes) types).of(Type.I64, argument.isNullable());
         case BIGINT -> ((SqlTypes) types).wholeDecimal(argument.isNullable());
-        default -> argument;
-      };
-    }
+        case DECIMAL -> ((SqlTypes) types).of(Type.NUMERIC, argument.isNullable());
+default -> argument; }; }
+
+@Override
+public @Nullable RelDataType deriveDecimalPlusType(RelDataTypeFactory types, RelDataType a, RelDataType b) {
+return ((SqlTypes) types).numericOf(List.of(a, b));
+}
+
+@Override
+public @Nullable RelDataType deriveDecimalMultiplyType(RelDataTypeFactory types, RelDataType a, RelDataType b) {
+return ((SqlTypes) types).numericOf(List.of(a, b));
+}
+
+@Override
+public @Nullable RelDataType deriveDecimalDivideType(RelDataTypeFactory types, RelDataType a, RelDataType b) {
+return ((SqlTypes) types).numericOf(List.of(a, b));
+}
+
 
     @Override
     public RelDataType deriveAvgAggType(RelDataTypeFactory types, RelDataType argument) {
@@ -127,7 +139,13 @@ final class SqlTypes extends SqlTypeFactoryImpl {
     return super.createStructType(kind, types, names);
   }
 
-  /** Finds the common type as PostgreSQL does for times, and for a REAL beside exact numbers. */
+  /** Returns NUMERIC if all types are exact and one is a decimal, and otherwise null. */
+@Nullable RelDataType numericOf(List<RelDataType> types) {
+return types.stream().allMatch(SqlTypeUtil::isExactNumeric) && types.stream().anyMatch(SqlTypeUtil::isDecimal)
+? of(Type.NUMERIC, types.stream().anyMatch(RelDataType::isNullable)) : null;
+}
+
+/** Finds the common type as PostgreSQL does for times, for different decimals, and for a REAL beside exact numbers. */
   @Override
   public @Nullable RelDataType leastRestrictive(List<RelDataType> types, SqlTypeMappingRule rule) {
     List<RelDataType> known = types.stream().filter(type -> !SqlTypeUtil.isNull(type)).toList();
@@ -138,6 +156,9 @@ final class SqlTypes extends SqlTypeFactoryImpl {
                 && inexact.stream().allMatch(type -> type.getSqlTypeName() == SqlTypeName.REAL)
             ? inexact.getFirst()
             : widestTime(known);
+if (common == null && known.stream().anyMatch(type -> !SqlTypeUtil.equalSansNullability(this, type, known.getFirst()))) {
+common = numericOf(known);
+}
     return common == null
         ? super.leastRestrictive(types, rule)
         : createTypeWithNullability(common, types.stream().anyMatch(RelDataType::isNullable));
@@ -158,7 +179,7 @@ final class SqlTypes extends SqlTypeFactoryImpl {
    */
   RelDataType wholeDecimal(boolean nullable) {
     return createTypeWithNullability(
-        createSqlType(SqlTypeName.DECIMAL, Type.MAX_PRECISION + 1, 0), nullable);
+        createSqlType(SqlTypeName.DECIMAL, NUMERIC_PRECISION, 0), nullable);
   }
 
   /** Throws if the query that plans the statement has been cancelled or has timed out. */
@@ -182,8 +203,7 @@ final class SqlTypes extends SqlTypeFactoryImpl {
   }
 
   RelDataType of(Type type, boolean nullable) {
-    RelDataType sql =
-        type.kind() == Type.Kind.DECIMAL
+    RelDataType sql = type.precision() > 0
             ? createSqlType(SqlTypeName.DECIMAL, type.precision(), type.scale())
             : type.equals(Type.NUMERIC)
                 ? createSqlType(SqlTypeName.DECIMAL, NUMERIC_PRECISION, NUMERIC_SCALE)
@@ -194,7 +214,7 @@ final class SqlTypes extends SqlTypeFactoryImpl {
   static SqlTypeName name(Type type) {
     return switch (type.kind()) {
       case BOOL -> SqlTypeName.BOOLEAN;
-      case I32 -> SqlTypeName.INTEGER;
+      case I16 -> SqlTypeName.SMALLINT; case I32 -> SqlTypeName.INTEGER;
       case I64 -> SqlTypeName.BIGINT;
       case F32 -> SqlTypeName.REAL;
       case F64 -> SqlTypeName.DOUBLE;
@@ -215,7 +235,7 @@ final class SqlTypes extends SqlTypeFactoryImpl {
     }
     return switch (name) {
       case BOOLEAN -> Type.BOOL;
-      case TINYINT, SMALLINT, INTEGER -> Type.I32;
+      case SMALLINT -> Type.I16; case TINYINT, INTEGER -> Type.I32;
       case BIGINT -> Type.I64;
       case REAL -> Type.F32;
       case FLOAT, DOUBLE -> Type.F64;
@@ -229,13 +249,7 @@ final class SqlTypes extends SqlTypeFactoryImpl {
     };
   }
 
-  /** Maps a Calcite DECIMAL to our type. One with a larger scale than we support is a NUMERIC. */
   private static Type decimal(RelDataType type) {
-    if (type.getScale() > Type.MAX_PRECISION) {
-      return Type.NUMERIC;
-    }
-    int digits = type.getPrecision();
-    boolean most = digits == RelDataType.PRECISION_NOT_SPECIFIED || digits > Type.MAX_PRECISION;
-    return Type.decimal(most ? Type.MAX_PRECISION : digits, Math.max(0, type.getScale()));
-  }
+return type.getPrecision() >= NUMERIC_PRECISION ? Type.NUMERIC : Type.decimal(Math.max(type.getPrecision(), type.getScale()), type.getScale());
+}
 }

@@ -1,5 +1,6 @@
 package io.hydrion.module.table.sql;
 
+import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.sql.text.Parameters;
 import java.math.BigDecimal;
@@ -70,7 +71,7 @@ final class SupportedSyntax {
         }
       }
       case SqlOrderBy sorted -> sorted.orderList.forEach(SupportedSyntax::checkPosition);
-      case SqlNumericLiteral number -> checkNumber(number);
+      
       case SqlWith with -> checkNames(with);
       case SqlWindow window -> refuseIf(!window.isAllowPartial(), "DISALLOW PARTIAL");
       case SqlBasicCall call ->
@@ -82,14 +83,7 @@ final class SupportedSyntax {
     }
   }
 
-  private static void checkNumber(SqlNumericLiteral number) {
-    BigDecimal value = number.getValueAs(BigDecimal.class);
-    if (number.isInteger()) {
-      refuseIf(value.toBigInteger().bitLength() >= Long.SIZE, "an integer beyond 64 bits");
-    } else if (number.isExact()) {
-      Parameters.written(value);
-    }
-  }
+  
 
   /** Checks the options of a CAST or TRY_CAST as it was written. */
   static void checkCast(SqlCall cast) {
@@ -98,7 +92,10 @@ final class SupportedSyntax {
         && spec.getTypeNameSpec() instanceof SqlBasicTypeNameSpec type) {
       // PostgreSQL pads a CHAR with spaces, and ignores them in comparisons.
       refuseIf(type.getTypeName().getSimple().equals("CHAR"), "CHAR");
-      refuseIf(type.getCharSetName() != null, "CHARACTER SET");
+      if (type.getTypeName().getSimple().equals("DECIMAL") && type.getPrecision() != RelDataType.PRECISION_NOT_SPECIFIED && !(type.getPrecision() == SqlTypes.NUMERIC_PRECISION && type.getScale() == SqlTypes.NUMERIC_SCALE)) {
+Type.decimal(type.getPrecision(), type.getScale() == RelDataType.SCALE_NOT_SPECIFIED ? 0 : type.getScale()); // checks the digits
+}
+refuseIf(type.getCharSetName() != null, "CHARACTER SET");
       refuseIf(
           type.getTypeName().getSimple().equals("TIMESTAMP")
               && type.getPrecision() != RelDataType.PRECISION_NOT_SPECIFIED

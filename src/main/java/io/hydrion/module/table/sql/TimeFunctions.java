@@ -1,5 +1,7 @@
 package io.hydrion.module.table.sql;
 
+import io.hydrion.module.table.data.Numerics;
+import io.hydrion.module.table.expression.RowFunction;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.TimeSettings;
 import io.hydrion.module.table.data.Times;
@@ -25,7 +27,17 @@ final class TimeFunctions {
   /** The origin of TIME_BUCKET: Monday, 2000-01-03, as in DuckDB and TimescaleDB. */
   private static final Literal FIRST_BUCKET = Expressions.literal(Type.TIMESTAMP, "2000-01-03");
 
-  private TimeFunctions() {}
+  /** Checks that a decimal, such as a sum, has no fraction. */
+private static final RowFunction WHOLE = new RowFunction("WHOLE", Type.NUMERIC, List.of(Type.NUMERIC), a -> {
+if (!(a.numeric(0) instanceof BigDecimal number) || number.stripTrailingZeros().scale() > 0) { throw notWhole(); }
+return Numerics.encode(number);
+});
+
+private TimeFunctions() {}
+
+private static TableException notWhole() {
+return TableException.invalid("a time can only be shifted by a whole number of units");
+}
 
   static TableException misplacedInterval() {
     return TableException.invalid(
@@ -85,7 +97,8 @@ final class TimeFunctions {
   /** Builds EXTRACT, whose seconds have a fraction. */
   static Expression extract(String unit, Expression time, ZoneId zone) {
     if (unit.equals("EPOCH")) {
-      return seconds(difference("MICROSECOND", new Literal(Type.TIMESTAMP, 0L), inUtc(time)));
+      Literal epoch = new Literal(Type.TIMESTAMP, 0L);
+return time.type().equals(Type.DATE) ? Expressions.cast(difference("SECOND", epoch, time), Type.NUMERIC) : seconds(difference("MICROSECOND", epoch, inUtc(time)));
     }
     Expression local = SqlCasts.toLocal(time, zone);
     return switch (unit) {
@@ -108,7 +121,7 @@ final class TimeFunctions {
   }
 
   private static Expression seconds(Expression micros) {
-    return Expressions.cast(with(Function.DIVIDE, micros, 1_000_000), Type.NUMERIC);
+    return Expressions.call(Function.MULTIPLY, micros, Expressions.literal(BigDecimal.valueOf(1, 6)));
   }
 
   /** Returns a field of a DATE or TIMESTAMP as an integer. */
@@ -160,7 +173,7 @@ final class TimeFunctions {
   }
 
   private static boolean isWhole(Expression number) {
-    if (number instanceof Expression.Cast cast && cast.type().isFloat()) {
+    if (number instanceof Expression.Cast cast && (cast.type().isFloat() || cast.type().isNumeric())) {
       return isWhole(cast.value());
     }
     if (number instanceof Expression.Call call && call.function() == Function.MULTIPLY) {
@@ -193,10 +206,9 @@ final class TimeFunctions {
   }
 
   private static Expression add(String unit, Expression amount, Expression time) {
-    if (!isWhole(amount)) {
-      throw TableException.invalid("a time can only be shifted by a whole number of units");
-    }
-    Expression count = Expressions.cast(amount, Type.I64);
+    boolean isWhole = isWhole(amount);
+if (!isWhole && !amount.type().isDecimal()) { throw notWhole(); }
+Expression count = Expressions.cast(isWhole ? amount : WHOLE.call(amount), Type.I64);
     if (months(unit) > 0) {
       return Expressions.call(
           Function.ADD_MONTHS, time, with(Function.MULTIPLY, count, months(unit)));

@@ -62,7 +62,7 @@ final class Validator extends SqlValidatorImpl {
   private static final Pattern TAKES_FLOAT = Pattern.compile("(?i)FLOOR|CEIL|ROUND|TRUNC|SIGN");
 
   private static final Pattern TAKES_NUMBERS =
-      Pattern.compile("(?i)ABS|SIGN|FLOOR|CEIL|SQRT|EXP|LN|LOG10|POWER|-");
+      Pattern.compile("(?i)ABS|SIGN|FLOOR|CEIL|-");
 
   /** The type that the client has declared for each placeholder. */
   private final IntFunction<@Nullable Type> declared;
@@ -195,7 +195,7 @@ final class Validator extends SqlValidatorImpl {
     } else if (node instanceof SqlCall call
         && TAKES_NUMBERS.matcher(call.getOperator().getName()).matches()) {
       inferAll(
-          scope, call.getOperandList(), () -> types.of(Type.decimal(Type.MAX_PRECISION, 0), true));
+          scope, call.getOperandList(), () -> types.of(Type.NUMERIC, true));
     }
   }
 

@@ -76,7 +76,7 @@ public final class ColumnType<V> {
     // A CAST would round a decimal to the column's scale. Look-ups without one also share a plan.
     String quoted = "'" + text(bytes).replace("'", "''") + "'";
     return switch (stored.kind()) {
-      case I32, I64, DECIMAL -> text(bytes);
+      case I32, I64, DECIMAL, NUMERIC -> text(bytes);
       case TEXT, DATE -> quoted;
       case BYTES -> "CAST('\\x" + HexFormat.of().formatHex(bytes) + "' AS BYTES)";
       default -> "CAST(" + quoted + " AS " + stored + ")";

@@ -65,7 +65,7 @@ public sealed class TypedColumn<R, V> {
    */
   String projection() {
     String value = "CAST(" + quoted() + " AS " + type.stored + ")";
-    return type.stored.storage() == Type.Storage.BYTES ? value : "CAST(" + value + " AS TEXT)";
+    return type.stored.isString() ? value : "CAST(" + value + " AS TEXT)";
   }
 
   byte @Nullable [] encode(R row) {

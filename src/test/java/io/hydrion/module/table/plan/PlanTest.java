@@ -157,7 +157,7 @@ public class PlanTest {
       for (int row = 0; row < page.size(); row++) {
         List<Object> values = new ArrayList<>();
         for (Vector column : page.columns()) {
-          values.add(Interpreter.value(column.get(row)));
+          values.add(Interpreter.value(column.type(), column.get(row)));
         }
         rows.add(values);
       }

@@ -177,7 +177,7 @@ class LookUpTest {
       case DATE, TIMESTAMP, TIMESTAMPTZ ->
           any(List.of("", " " + values.type() + " ")) + "'" + text + "'";
       case BOOL -> any(List.of("TRUE", "FALSE"));
-      case I32, I64, F32, F64, NUMERIC, DECIMAL -> text;
+      case I16, I32, I64, F32, F64, NUMERIC, DECIMAL -> text;
     };
   }
 

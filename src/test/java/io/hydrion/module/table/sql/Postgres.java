@@ -2,6 +2,7 @@ package io.hydrion.module.table.sql;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.math.BigDecimal;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.CpuEngine;
@@ -157,7 +158,7 @@ final class Postgres implements AutoCloseable {
       columns.add(
           Duck.quoted(column.name())
               + " "
-              + (type.kind() == Type.Kind.DECIMAL ? type : PostgresType.of(type).typeName()));
+              + (type.isDecimal() ? type : PostgresType.of(type).typeName()));
     }
     change("DROP TABLE IF EXISTS " + name + "; CREATE TABLE " + name + columns);
     ByteArrayOutputStream csv = new ByteArrayOutputStream();
@@ -237,8 +238,10 @@ final class Postgres implements AutoCloseable {
               ? row.getObject(column, OffsetDateTime.class).toInstant()
               : row.getObject(column, LocalDateTime.class);
       case byte[] bytes -> HexFormat.of().formatHex(bytes);
-      // Decimals differ in their precision. The factor moves round numbers off the edges of
-      // rounding.
+      case BigDecimal number -> number.toPlainString();
+case Integer number -> number.toString();
+case Long number -> number.toString();
+// Floats may differ in their last digits. The factor moves round numbers off the edges of rounding.
       case Number number -> {
         double value = number.doubleValue();
         yield String.format(

@@ -1020,7 +1020,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     String date = LocalDate.ofEpochDay(9000 + n).toString();
     return switch (kind) {
       case BOOL -> any("TRUE", "FALSE");
-      case I32, I64 -> "" + n;
+      case I16, I32, I64 -> "" + n;
       case F32, F64, NUMERIC -> "(" + n / 4.0 + ")::FLOAT8";
       case DECIMAL -> BigDecimal.valueOf(n, 2).toPlainString();
       case DATE -> "DATE '" + date + "'";
@@ -1099,7 +1099,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
       return new Value(any(choices), of.kind, of.isExact);
     }
     return switch (of.kind) {
-      case I32, I64 ->
+      case I16, I32, I64 ->
           switch (random.nextInt(8)) {
             case 0 -> new Value("(" + a + " + " + random.nextInt(100) + ")", of.kind, true);
             case 1 -> new Value("(" + a + " - " + ofKind(columns, of.kind) + ")", of.kind, true);

@@ -31,8 +31,7 @@ final class ChangeParser {
           "(?i)PRIMARY|FOREIGN|UNIQUE|CHECK|CONSTRAINT|REFERENCES|DEFAULT|GENERATED|COLLATE|LIKE|RETURNING|ON|FROM|USING|CASCADE|TEMP(ORARY)?|INDEX|SCHEMA|DATABASE");
 
   /**
-   * The maximum length of a numeric literal that is parsed exactly. Longer literals become a
-   * NUMERIC.
+   * The maximum length of a numeric literal that may be an integer. Longer ones are NUMERIC.
    */
   private static final int EXACT_LENGTH_MAX = 40;
 
@@ -337,17 +336,17 @@ final class ChangeParser {
 
   private Constant number(String text) {
     return new Constant(
-        type -> (Literal) SqlCasts.cast(number(text, type), type, parameters.settings()));
+        type -> (Literal) SqlCasts.cast(literal(text), type, parameters.settings()));
   }
 
-  private static Literal number(String text, Type target) {
+  private static Literal literal(String text) {
     if (text.length() > EXACT_LENGTH_MAX || text.contains("e") || text.contains("E")) {
       return Expressions.literal(Type.NUMERIC, text);
     }
     BigDecimal number = new BigDecimal(text);
     return number.scale() == 0 && number.toBigInteger().bitLength() < Long.SIZE
         ? Expressions.literal(number.longValueExact())
-        : target.isFloat() ? Expressions.literal(number) : Parameters.written(number);
+        : Expressions.literal(number);
   }
 
   // ---- tokens

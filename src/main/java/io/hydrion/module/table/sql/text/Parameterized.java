@@ -1,5 +1,6 @@
 package io.hydrion.module.table.sql.text;
 
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.Type;
@@ -201,14 +202,14 @@ public record Parameterized(String text, List<String> parameters) {
       int start = peek().start;
       String value =
           switch (type.kind()) {
-            case I32, I64 -> number(Type.MAX_PRECISION, 0, Type.MAX_PRECISION);
+            case I16, I32, I64 -> number(Type.MAX_PRECISION, 0, Type.MAX_PRECISION);
             case DECIMAL -> number(type.precision() - type.scale(), type.scale(), type.precision());
-            case F64 -> number(DOUBLE_DIGITS, DOUBLE_DIGITS, DOUBLE_DIGITS);
+            case NUMERIC -> number(Numerics.DIGITS_MAX, Numerics.DIGITS_MAX, Numerics.DIGITS_MAX); case F64 -> number(DOUBLE_DIGITS, DOUBLE_DIGITS, DOUBLE_DIGITS);
             case TEXT -> string();
             case DATE -> time("DATE", DAY);
             case TIMESTAMP -> time("TIMESTAMP", TIME);
             case TIMESTAMPTZ -> time("TIMESTAMPTZ", TIME);
-            case BOOL, F32, NUMERIC, BYTES -> null;
+            case BOOL, F32, BYTES -> null;
           };
       if (value == null) {
         return false;

@@ -1,5 +1,6 @@
 package io.hydrion.module.table.sql.text;
 
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.TimeSettings;
@@ -23,8 +24,7 @@ import org.jspecify.annotations.Nullable;
  * type, or else as the type that its place in the statement implies. Used by one thread at a time.
  */
 public final class Parameters {
-  /** The longest number that is parsed exactly. It bounds the time that parsing takes. */
-  private static final int DIGITS_MAX = 4096;
+  
 
   private final List<byte @Nullable []> values;
   private final List<Type.@Nullable Kind> declared;
@@ -77,7 +77,14 @@ public final class Parameters {
     return parameters;
   }
 
-  /** The earlier dialect in which the statement is written, or null for the current one. */
+  /** Returns the settings for the query of a stored view that is written in an earlier dialect. */
+public Parameters forView(Dialect earlier) {
+Parameters view = forView(false);
+view.dialect = earlier;
+return view;
+}
+
+/** The earlier dialect in which the statement is written, or null for the current one. */
   public @Nullable Dialect dialect() {
     return dialect;
   }
@@ -102,7 +109,7 @@ public final class Parameters {
   public Parameters forView(boolean isNew) {
     Parameters view = with(List.of());
     view.viewSettings = isNew ? settings : TimeSettings.DEFAULT;
-    view.defineColumns();
+    view.dialect = null; view.defineColumns();
     return view;
   }
 
@@ -169,7 +176,7 @@ public final class Parameters {
     if (values.get(index) == null) {
       return new Literal(target, null);
     }
-    return type.kind() == target.kind() || (type.kind() == Type.Kind.DECIMAL && target.isFloat())
+    return type.kind() == target.kind() || (type.isDecimal() && (target.isDecimal() || target.isFloat()))
         ? parse(index, target)
         : (Literal) SqlCasts.cast(operand(index, target), target, settings);
   }
@@ -183,47 +190,21 @@ public final class Parameters {
   public Literal operand(int index, Type context) {
     Type type = use(index, context);
     byte[] value = values.get(index);
-    if (!type.isNumber() || type.isFloat()) {
-      return parse(index, type);
-    }
-    boolean isDeclared = declared.get(index) != null;
-    if (value == null || value.length > DIGITS_MAX || (isDeclared && type.isInteger())) {
-      return parse(index, type.isInteger() ? Type.I64 : type);
-    }
-    try {
-      BigDecimal number = new BigDecimal(Bytes.string(value).strip());
-      if (isDeclared || number.scale() != 0) {
-        return isDeclared ? exact(number) : written(number);
-      }
-      return number.precision() <= Type.MAX_PRECISION
-          ? Expressions.literal(number.longValueExact())
-          : type.isInteger() ? parse(index, type) : written(number);
-    } catch (NumberFormatException e) {
-      throw SqlState.INVALID_TEXT_REPRESENTATION.error("parameter %d is not a number", index + 1);
-    }
-  }
+    if (!type.isExact()) { return parse(index, type); }
+if (type.isInteger() && (value == null || declared.get(index) != null)) { return parse(index, Type.I64); }
+Literal number;
+try {
+number = parse(index, Type.NUMERIC);
+} catch (TableException e) {
+throw e.state() == SqlState.INVALID_TEXT_REPRESENTATION ? e.withMessage("parameter %d is not a number", index + 1) : e;
+}
+return type.isInteger() ? asIntegerIfPossible(number) : number;
+}
 
-  /**
-   * Returns a number that the client calls a decimal. Throws {@link TableException} if it would
-   * lose digits.
-   */
-  public static Literal exact(BigDecimal number) {
-    Literal literal = Expressions.literal(number);
-    if (literal.value() instanceof Double near
-        && (near.isInfinite() || BigDecimal.valueOf(near).compareTo(number) != 0)) {
-      throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error(
-          "a NUMERIC has at most %d digits", Type.MAX_PRECISION);
-    }
-    return literal;
-  }
-
-  /**
-   * As {@link #exact}, for a number without a type. A short one may be rounded, because drivers
-   * write floats with up to 17 digits.
-   */
-  public static Literal written(BigDecimal number) {
-    return number.precision() > Type.MAX_PRECISION ? exact(number) : Expressions.literal(number);
-  }
+/** Returns a NUMERIC constant as an I64 if it has no digits after the point, and fits. */
+private static Literal asIntegerIfPossible(Literal number) {
+return number.value() instanceof byte[] bytes && Numerics.isLong(Numerics.decode(bytes)) ? Expressions.literal(Numerics.decode(bytes).longValue()) : number;
+}
 
   private Type use(int index, Type context) {
     if (implied[index] == null || Type.TEXT.equals(implied[index])) {
@@ -236,7 +217,7 @@ public final class Parameters {
     Type.Kind kind = declared.get(index);
     return kind == null
         ? context
-        : new Type(kind, kind == Type.Kind.DECIMAL ? Type.MAX_PRECISION : 0, 0);
+        : kind == Type.Kind.DECIMAL ? Type.NUMERIC : new Type(kind, 0, 0);
   }
 
   private Literal parse(int index, Type type) {
@@ -247,7 +228,7 @@ public final class Parameters {
           switch (type.storage()) {
             case LONG -> type.isInteger() ? 1L : 0L;
             case DOUBLE -> 0.0;
-            case BYTES -> null;
+            case BYTES -> type.isNumeric() ? Numerics.encode(0, type.scale()) : null;
           };
       return new Literal(type, describes ? sample : null);
     }

@@ -24,7 +24,7 @@ public final class TypeNames {
   public static @Nullable Type find(String name) {
     return switch (name) {
       case "BOOL", "BOOLEAN" -> Type.BOOL;
-      case "I32", "TINYINT", "SMALLINT", "INT", "INTEGER", "INT2", "INT4" -> Type.I32;
+      case "I16", "SMALLINT", "INT2" -> Type.I16; case "I32", "TINYINT", "INT", "INTEGER", "INT4" -> Type.I32;
       case "I64", "BIGINT", "INT8" -> Type.I64;
       case "F32", "REAL", "FLOAT4" -> Type.F32;
       case "F64", "FLOAT", "DOUBLE", "FLOAT8" -> Type.F64;
@@ -64,7 +64,7 @@ public final class TypeNames {
   static @Nullable Type of(String written) {
     if (isDecimal(written)) {
       String digits = written.substring("DECIMAL".length());
-      return digits.isEmpty() ? null : Type.parse("DECIMAL" + digits);
+      return digits.isEmpty() ? Type.NUMERIC : Type.parse("DECIMAL" + digits);
     }
     return find(
         SIZED.matcher(written).matches() ? written.substring(0, written.indexOf('(')) : written);
@@ -87,15 +87,11 @@ public final class TypeNames {
 
   /** Like {@link #parse}, for a result of {@link #read}. */
   static Type ofColumn(String written) {
-    if (written.equals("NUMERIC") || written.equals("DECIMAL")) {
-      throw SqlState.FEATURE_NOT_SUPPORTED.error(
-          "a NUMERIC column needs its digits, as in NUMERIC(18,6); or use DOUBLE PRECISION");
-    }
+    
     Type type = of(written);
     if (type == null) {
       throw SqlState.FEATURE_NOT_SUPPORTED.error(
-          "unknown type '%s': there are BOOLEAN, INTEGER, BIGINT, REAL, DOUBLE, DECIMAL(p,s), DATE,"
-              + " TIMESTAMP, TIMESTAMPTZ, TEXT, VARCHAR(n), BYTEA",
+          "unknown type '%s': there are BOOLEAN, SMALLINT, INTEGER, BIGINT, REAL, DOUBLE," + " NUMERIC, NUMERIC(p,s), DATE, TIMESTAMP, TIMESTAMPTZ, TEXT, VARCHAR(n), BYTEA",
           Printable.abbreviate(written, 64));
     }
     return type;

@@ -1,0 +1,102 @@
+package io.hydrion.module.table.expression;
+
+import java.math.BigDecimal;
+import io.hydrion.module.table.expression.Expression.Call;
+import io.hydrion.module.table.data.ColumnBuilder;
+import java.util.List;
+import io.hydrion.module.table.data.NumericMath;
+import io.hydrion.module.table.data.Numerics;
+import java.math.RoundingMode;
+import io.hydrion.module.table.data.Vector;
+
+/** Evaluates the operators and functions of NUMERIC values, a row at a time. */
+final class NumericCall extends Evaluator {
+  /** The steps of work that a series takes for each byte of its result. */
+  private static final int SERIES_STEPS = 1000;
+
+  private final Function function;
+  private final List<Evaluator> arguments;
+  private final int stepsPerByte;
+
+  NumericCall(Call call) {
+    super(call.type());
+    function = call.function();
+    arguments = call.arguments().stream().map(e -> Evaluator.of(Expressions.withoutCastToNumeric(e))).toList();
+    stepsPerByte =
+        switch (function) {
+          case EXP, LN, LOG10, LOG, POWER -> SERIES_STEPS;
+          default -> 1;
+        };
+  }
+
+  @Override
+  public Vector evaluate(Batch batch) {
+    Vector[] values = evaluateAll(arguments, batch);
+    ColumnBuilder to = new ColumnBuilder(type(), batch.scratch().texts());
+    for (int row = 0; row < batch.size(); row++) {
+      if (isAnyNull(values, row)) {
+        to.appendNull();
+        continue;
+      }
+      Number x = Numerics.get(values[0], row);
+      Number y = values.length == 1 ? x : Numerics.get(values[1], row);
+      byte[] result =
+          Numerics.encode(
+              x instanceof BigDecimal a && y instanceof BigDecimal b ? compute(a, b) : notFinite(x, y));
+      batch.scratch().spend((long) stepsPerByte * result.length);
+      to.append(result, 0, result.length);
+    }
+    return to.view();
+  }
+
+  private BigDecimal compute(BigDecimal x, BigDecimal y) {
+    return switch (function) {
+      case ADD -> x.add(y);
+      case SUBTRACT -> x.subtract(y);
+      case MULTIPLY -> x.multiply(y);
+      case DIVIDE -> NumericMath.divide(x, y);
+      case MODULO -> NumericMath.remainder(x, y);
+      case NEGATE -> x.negate();
+      case ABS -> x.abs();
+      case SIGN -> BigDecimal.valueOf(x.signum());
+      case FLOOR -> x.setScale(0, RoundingMode.FLOOR);
+      case CEIL -> x.setScale(0, RoundingMode.CEILING);
+      case ROUND, WITH_SCALE -> NumericMath.round(x, y.longValue(), RoundingMode.HALF_UP);
+      case TRUNC -> NumericMath.round(x, y.longValue(), RoundingMode.DOWN);
+      case SQRT -> NumericMath.sqrt(x);
+      case EXP -> NumericMath.exp(x);
+      case LN -> NumericMath.ln(x);
+      case LOG10 -> NumericMath.log(BigDecimal.TEN, x);
+      case LOG -> NumericMath.log(x, y);
+      case POWER -> NumericMath.power(x, y);
+      default -> throw new IllegalArgumentException(function.name());
+    };
+  }
+
+  /** Computes in doubles if an operand is NaN or infinite. */
+  private Number notFinite(Number first, Number second) {
+    double x = standIn(first);
+    double y = standIn(second);
+    if (function == Function.MODULO && first instanceof BigDecimal && Double.isInfinite(y)) {
+      return first;
+    }
+    return Numerics.ofDouble(
+        switch (function) {
+          case ADD -> x + y;
+          case SUBTRACT -> x - y;
+          case MULTIPLY -> x * y;
+          case DIVIDE -> Arithmetic.divide(x, y);
+          case MODULO -> Arithmetic.remainder(x, y);
+          case SIGN -> Math.signum(x);
+          case ROUND, TRUNC -> x;
+          default -> MathCall.compute(function, x, y);
+        });
+  }
+
+  /** Returns a double that is zero or infinite only if the number is. */
+  private static double standIn(Number number) {
+    return number instanceof BigDecimal finite
+        ? finite.signum() * Math.clamp(finite.abs().doubleValue(), Double.MIN_VALUE, Double.MAX_VALUE)
+        : number.doubleValue();
+  }
+}

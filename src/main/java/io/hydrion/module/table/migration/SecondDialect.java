@@ -1,0 +1,52 @@
+package io.hydrion.module.table.migration;
+
+import io.hydrion.module.table.plan.Field;
+import io.hydrion.module.table.sql.text.Dialect;
+import java.util.ArrayList;
+import java.util.function.BiFunction;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.expression.Expression.Input;
+import java.util.List;
+import io.hydrion.module.table.sql.text.Parameters;
+import io.hydrion.module.table.plan.Plan;
+import io.hydrion.module.table.data.Type;
+
+/**
+ * Plans the query of a view in SQL dialect 2, in which computed decimals had 18 digits, a SUM of
+ * BIGINT values was an integer, and a SMALLINT was an INTEGER (decision 251).
+ */
+public final class SecondDialect {
+  private SecondDialect() {}
+
+  /**
+   * Returns a plan whose decimals have their saved types.
+   *
+   * @param planner plans a query of the current dialect on the view's relations
+   */
+  public static Plan plan(String query, List<Field> saved, Parameters reader, BiFunction<String, Parameters, Plan> planner) {
+    Plan rows = planner.apply(query, reader.forView(SecondDialect::translate));
+    List<Expression> values = new ArrayList<>();
+    for (Field field : rows.fields()) {
+      Type type =
+          saved.stream()
+              .filter(column -> column.name().equals(field.name()) && isSameDecimal(column.type(), field.type()))
+              .map(Field::type)
+              .findAny()
+              .orElse(field.type());
+      Expression value = new Input(values.size(), field.type());
+      values.add(type.equals(field.type()) ? value : Expressions.cast(value, type));
+    }
+    return new Plan.Project(rows, values, rows.fields().stream().map(Field::name).toList());
+  }
+
+  /** Whether the current dialect may have a type where dialect 2 had the saved one. */
+  private static boolean isSameDecimal(Type saved, Type now) {
+    return saved.isDecimal() && now.isDecimal() && (saved.isNumeric() || now.isNumeric() || saved.scale() == now.scale());
+  }
+
+  private static Expression translate(String name, List<Expression> a, Type declared, Dialect.Current current) {
+    // A cast to NUMERIC left an exact number as it was.
+    return name.equals("$NUMERIC") && a.getFirst().type().isExact() ? a.getFirst() : current.call(a);
+  }
+}
