@@ -2,6 +2,9 @@ package io.hydrion.module.table.catalog;
 
 import static java.util.stream.Collectors.joining;
 
+import io.hydrion.module.table.data.Doubles;
+import java.util.Map;
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Scratch;
@@ -47,7 +50,9 @@ final class BuiltInFunctions {
       Pattern.compile(
           "(?!(time|timestamp|interval|position|precision|row|values|exists|current_time(stamp)?)$)[a-z_][a-z0-9_]*");
 
-  /** Computes a function from its arguments. */
+  private static final Map<String, Function> OPERATORS = Map.of("+", Function.ADD, "-", Function.SUBTRACT, "*", Function.MULTIPLY, "/", Function.DIVIDE, "%", Function.MODULO);
+
+/** Computes a function from its arguments. */
   interface Body {
     @Nullable Object apply(Object[] arguments);
   }
@@ -63,15 +68,12 @@ final class BuiltInFunctions {
       case ">" -> a -> CatalogValues.compare(a[0], a[1], budget) > 0;
       case ">=" -> a -> CatalogValues.compare(a[0], a[1], budget) >= 0;
       case "NOT" -> a -> !(boolean) a[0];
-      case "+", "-", "*", "/", "%", "&", "|", "<<", ">>" -> {
-        if (!("+-*/".contains(name) ? CatalogType.FLOAT8 : CatalogType.INT8).accepts(result)) {
-          throw SqlState.UNDEFINED_FUNCTION.error(
-              "type %s has no operator %s", result.sqlName(), name);
-        }
-        yield a -> arithmetic(name, a[0], a[1], result);
-      }
-      case "count" -> a -> values(a[0]).count();
-      case "sum" -> a -> values(a[0]).reduce((x, y) -> arithmetic("+", x, y, result)).orElse(null);
+      case "+", "-", "*", "/", "%", "&", "|", "<<", ">>" -> operator(name, result, budget);
+case "count" -> a -> values(a[0]).count();
+case "sum" -> {
+Body plus = operator("+", result, budget);
+yield a -> values(a[0]).reduce((x, y) -> plus.apply(new Object[] {x, y})).orElse(null);
+}
       case "[]" -> a -> element(a[0], (long) a[1] - (types.getFirst().isVector() ? 0 : 1));
       case "cardinality" -> a -> (long) ((Object[]) a[0]).length;
       case "pg_typeof" -> a -> (long) types.getFirst().oid();
@@ -94,7 +96,16 @@ final class BuiltInFunctions {
     };
   }
 
-  /** Reserves a multiple of the arguments' size before each call. */
+  private static Body operator(String name, CatalogType type, Budget budget) {
+if (type.equals(CatalogType.NUMERIC) && OPERATORS.containsKey(name)) {
+return ofEngine(OPERATORS.get(name), List.of(type, type), budget);
+} else if (!("+-*/".contains(name) ? CatalogType.FLOAT8 : CatalogType.INT8).accepts(type)) {
+throw SqlState.UNDEFINED_FUNCTION.error("type %s has no operator %s", type.sqlName(), name);
+}
+return a -> arithmetic(name, a[0], a[1], type);
+}
+
+/** Reserves a multiple of the arguments' size before each call. */
   private static Body counted(int factor, Budget budget, Body body) {
     return arguments -> {
       budget.reserve(factor * CatalogValues.checkSize(CatalogValues.bytes(arguments)));
@@ -108,7 +119,7 @@ final class BuiltInFunctions {
         type ->
             inputs.add(
                 new Expression.Input(
-                    inputs.size(), type.equals(CatalogType.TEXT) ? Type.TEXT : Type.I64)));
+                    inputs.size(), type.equals(CatalogType.TEXT) ? Type.TEXT : type.equals(CatalogType.NUMERIC) ? Type.NUMERIC : Type.I64)));
     Evaluator evaluator = Evaluator.of(Expressions.call(function, inputs));
     Scratch scratch = new Scratch(budget, 1, budget::check);
     return arguments -> {
@@ -116,13 +127,13 @@ final class BuiltInFunctions {
       Vector[] columns = new Vector[arguments.length];
       for (int i = 0; i < columns.length; i++) {
         ColumnBuilder column = new ColumnBuilder(inputs.get(i).type(), scratch.texts());
-        column.appendValue(arguments[i] instanceof String text ? Bytes.utf8(text) : arguments[i]);
+        column.appendValue(arguments[i] instanceof String text ? Bytes.utf8(text) : column.type().isNumeric() ? Numerics.encode((Number) arguments[i]) : arguments[i]);
         columns[i] = column.view();
       }
       Object value = evaluator.evaluate(Batch.of(1, columns, scratch)).get(0);
       if (value instanceof byte[] text) {
         budget.reserve(48 + 2L * text.length);
-        value = new String(text, StandardCharsets.UTF_8);
+        value = evaluator.type().isNumeric() ? Numerics.decode(text) : new String(text, StandardCharsets.UTF_8);
       }
       scratch.release(mark);
       return value instanceof Long truth && evaluator.type().equals(Type.BOOL)
@@ -140,9 +151,7 @@ final class BuiltInFunctions {
             case "*" -> x * y;
             default -> Arithmetic.divide(x, y);
           };
-      return type.equals(CatalogType.NUMERIC) && Double.isFinite(x) && Double.isFinite(y)
-          ? arithmetic(operator, BigDecimal.valueOf(x), BigDecimal.valueOf(y)).doubleValue()
-          : binary;
+      return Doubles.checked(binary, x, y);
     }
     try {
       return CatalogValues.checkRange(arithmetic(operator, (long) left, (long) right), type);
@@ -151,15 +160,7 @@ final class BuiltInFunctions {
     }
   }
 
-  /** Computes with the decimal digits of numerics, so that 0.1 + 0.2 equals 0.3. */
-  private static BigDecimal arithmetic(String operator, BigDecimal x, BigDecimal y) {
-    return switch (operator) {
-      case "+" -> x.add(y, MathContext.DECIMAL128);
-      case "-" -> x.subtract(y, MathContext.DECIMAL128);
-      case "*" -> x.multiply(y);
-      default -> x.divide(y, MathContext.DECIMAL128);
-    };
-  }
+  
 
   private static long arithmetic(String operator, long x, long y) {
     return switch (operator) {

@@ -3,6 +3,8 @@ package io.hydrion.module.table.catalog;
 import static java.util.Objects.requireNonNull;
 import static java.util.stream.Collectors.joining;
 
+import java.math.BigDecimal;
+import io.hydrion.module.table.data.Decimals;
 import io.hydrion.module.table.catalog.BuiltInFunctions.Body;
 import io.hydrion.module.table.catalog.CatalogDefinitions.Routine;
 import io.hydrion.module.table.catalog.CatalogPlan.Computation;
@@ -210,14 +212,11 @@ final class CallCompiler {
       case "FLOAT to INTEGER" ->
           value ->
               CatalogValues.checkRange(
-                  Casts.toLong(
-                      (double) value,
-                      from.equals(CatalogType.NUMERIC) ? Type.NUMERIC : Type.F64,
-                      Type.I64),
+                  value instanceof BigDecimal number ? Decimals.of(number, Type.I64) : Casts.toLong((double) value, Type.F64, Type.I64),
                   to);
       case "BOOLEAN to INTEGER" -> value -> (boolean) value ? 1L : 0L;
       case "INTEGER to BOOLEAN" -> value -> (long) value != 0;
-      case "INTEGER to FLOAT", "FLOAT to FLOAT" -> value -> ((Number) value).doubleValue();
+      case "INTEGER to FLOAT", "FLOAT to FLOAT" -> value -> !to.equals(CatalogType.NUMERIC) ? (Object) ((Number) value).doubleValue() : value instanceof Long whole ? BigDecimal.valueOf(whole) : Decimals.ofFloat((double) value, Type.F64);
       default ->
           throw SqlState.DATATYPE_MISMATCH.error(
               "cannot cast type %s to %s", from.sqlName(), to.sqlName());

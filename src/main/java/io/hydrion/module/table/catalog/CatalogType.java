@@ -28,7 +28,7 @@ public record CatalogType(
     BOOLEAN,
     /** A {@code Long}. */
     INTEGER,
-    /** A {@code Double}. */
+    /** A {@code Double}; a finite {@code numeric} is a {@code BigDecimal}. */
     FLOAT,
     STRING,
     /** An {@code Object[]}. */
@@ -151,15 +151,12 @@ public record CatalogType(
   }
 
   /**
-   * Returns the type that clients receive: text for OID aliases and vectors, and a float for a
-   * decimal.
+   * Returns the type that clients receive: text for OID aliases and vectors.
    */
   CatalogType printable() {
     return isOidAlias() || isVector()
         ? TEXT
-        : name.equals("numeric")
-            ? FLOAT8
-            : kind == Kind.ARRAY ? element().printable().array() : resolved();
+        : kind == Kind.ARRAY ? element().printable().array() : resolved();
   }
 
   /** Whether a value of another type is converted to this one without a cast. */

@@ -48,7 +48,7 @@ public final class Decimals {
 
   /** Returns the decimal that a float stands for. As in PostgreSQL, it keeps only its {@link #digits}. */
 public static Number ofFloat(double value, Type type) {
-return Double.isFinite(value) ? new BigDecimal(value).round(new MathContext(digits(type), RoundingMode.HALF_EVEN)).stripTrailingZeros() : value;
+return Double.isFinite(value) ? Numerics.checked(new BigDecimal(value).round(new MathContext(digits(type), RoundingMode.HALF_EVEN)).stripTrailingZeros()) : value;
 }
 
   /**
@@ -85,7 +85,7 @@ return Double.isFinite(value) ? new BigDecimal(value).round(new MathContext(digi
   }
 
   /** Returns a number as an integer or a DECIMAL stores it, rounded; fails if it is out of range. */
-static long of(Number value, Type type) {
+public static long of(Number value, Type type) {
 if (value instanceof BigDecimal number) {
 BigInteger unscaled = round(number, type).unscaledValue();
 if (unscaled.bitLength() < Long.SIZE && type.holds(unscaled.longValue())) {

@@ -83,7 +83,7 @@ public final class Numerics {
   }
 
   /** Checks the limit of digits before it expands an exponent, which may be huge. */
-  private static BigDecimal checked(BigDecimal number) {
+  static BigDecimal checked(BigDecimal number) {
     if (number.scale() > DIGITS_MAX || (number.signum() != 0 && wholeDigits(number) > DIGITS_MAX)) {
       throw tooLong();
     }
@@ -178,9 +178,7 @@ public final class Numerics {
 
   /** Rounds a value to the scale that a NUMERIC type declares, and checks its precision. */
   static Number fit(Number value, Type type) {
-    if (type.precision() == 0) {
-      return value;
-    } else if (value instanceof BigDecimal number) {
+    if (type.precision() == 0) { return value instanceof BigDecimal number ? checked(number) : value; } else if (value instanceof BigDecimal number) {
       return Decimals.round(number, type);
     } else if (Double.isNaN(value.doubleValue())) {
       return value;
@@ -194,6 +192,11 @@ public final class Numerics {
   }
 
   /** Reads a value. Space around it is ignored. */
+public static Number parse(String text) {
+byte[] bytes = Bytes.utf8(text);
+return parse(Type.NUMERIC, bytes, 0, bytes.length);
+}
+
   static Number parse(Type type, byte[] a, int off, int len) {
     ValueText.checkLength(type, a, off, len);
     try {

@@ -157,11 +157,10 @@ if (values.type().isNumeric()) { return Bytes.of(Numerics.format(Numerics.get(va
 
   /**
    * Writes a float as PostgreSQL does: with the fewest digits that identify it, and with an
-   * exponent only if that is below -4 or exceeds the type's precision. A NUMERIC has no exponent.
+   * exponent only if that is below -4 or exceeds the type's precision. 
    */
   public static String formatSql(Type type, double value) {
-    if (type.isNumeric() || !Double.isFinite(value)) {
-      return Numerics.format(Numerics.ofDouble(value)); } else if (value == 0) { return 1 / value > 0 ? "0" : "-0";
+    if (!Double.isFinite(value)) { return Double.toString(value); } else if (value == 0) { return 1 / value > 0 ? "0" : "-0";
     }
     BigDecimal number =
         new BigDecimal(format(type, value)).stripTrailingZeros();

@@ -1,5 +1,6 @@
 package io.hydrion.module.table.format;
 
+import java.util.Arrays;
 import io.hydrion.module.table.data.Numerics;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.BufferPool;
@@ -163,7 +164,7 @@ public static final int NUMERIC_MINUS_INFINITY = 0xf000;
       case F64 -> out.putDouble(column.doubles()[row]);
       case DECIMAL -> writeNumeric(column.longs()[row], column.type().scale());
       case DATE -> out.putInt((int) (column.longs()[row] - EPOCH_DAY));
-      case NUMERIC -> writeNumeric(Numerics.get(column, row));
+      case NUMERIC -> writeString(StringPool.of(binary(Numerics.get(column, row))), 0);
       case TIMESTAMP, TIMESTAMPTZ ->
           out.putLong(column.longs()[row] - EPOCH_DAY * Times.DAY_MICROS);
       case TEXT -> writeText(column.pool(), column.entry(row));
@@ -198,12 +199,11 @@ public static final int NUMERIC_MINUS_INFINITY = 0xf000;
     for (long rest = Math.abs(unscaled) / lowest; rest > 0; rest /= NUMERIC_BASE) {
       digits[count++] = (short) (rest % NUMERIC_BASE);
     }
-    writeNumeric(digits, count, unscaled < 0, scale);
+    putNumeric(out, digits, count, unscaled < 0, scale);
 }
 
 /** Writes digits that are aligned with the point, and are given from the lowest to the highest. */
-private void writeNumeric(short[] digits, int count, boolean isNegative, int scale) {
-ensure(VALUE_BYTES_MAX + 2L * count);
+private static void putNumeric(ByteBuffer out, short[] digits, int count, boolean isNegative, int scale) {
 int zeros = 0; while (zeros < count && digits[zeros] == 0) {
       zeros++;
     }
@@ -215,19 +215,21 @@ int zeros = 0; while (zeros < count && digits[zeros] == 0) {
     }
   }
 
-  private void writeNumeric(Number value) {
+  /** Returns a NUMERIC in the binary format. */
+public static byte[] binary(Number value) {
 if (!(value instanceof BigDecimal number)) {
 double special = value.doubleValue();
 int sign = Double.isNaN(special) ? NUMERIC_NAN : special > 0 ? NUMERIC_INFINITY : NUMERIC_MINUS_INFINITY;
-out.putInt(0).putShort((short) sign).putShort((short) 0);
-return;
+return ByteBuffer.allocate(Long.BYTES).putInt(0).putShort((short) sign).array();
 }
 String text = number.unscaledValue().abs() + "0".repeat(-number.scale() & 3);
 short[] digits = new short[(text.length() + 3) / 4];
 for (int i = 0, end = text.length(); end > 0; i++, end -= 4) {
 digits[i] = (short) Integer.parseInt(text, Math.max(0, end - 4), end, 10);
 }
-writeNumeric(digits, digits.length, number.signum() < 0, number.scale());
+ByteBuffer bytes = ByteBuffer.allocate(Long.BYTES + Short.BYTES * digits.length);
+putNumeric(bytes, digits, digits.length, number.signum() < 0, number.scale());
+return Arrays.copyOf(bytes.array(), bytes.position());
 }
 
   // ---- text values

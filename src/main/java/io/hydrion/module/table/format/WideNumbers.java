@@ -77,7 +77,7 @@ private static final int PRECISION_MIN = 38;
     final int column;
     private final WideNumbers numbers;
     
-    private int wholeDigits;
+    private int wholeDigits; private boolean areLongs = true;
 
     Profile(int column, WideNumbers numbers) {
       this.column = column;
@@ -92,15 +92,14 @@ private static final int PRECISION_MIN = 38;
           int start = pool.start(row);
           int first = pool.bytes()[start] == '-' ? start + 1 : start;
           int point = start + pool.length(row) - (numbers.scale == 0 ? 0 : numbers.scale + 1);
-          wholeDigits = Math.max(wholeDigits, pool.bytes()[first] == '0' ? 0 : point - first);
+          wholeDigits = Math.max(wholeDigits, pool.bytes()[first] == '0' ? 0 : point - first); areLongs &= Bytes.isLong(pool.bytes(), start, pool.length(row));
           
         }
       }
     }
 
     Type type() {
-      if (wholeDigits + numbers.scale > Type.MAX_PRECISION) {
-        return Type.decimal(Math.max(PRECISION_MIN, wholeDigits + numbers.scale), numbers.scale);
+      if (wholeDigits + numbers.scale > Type.MAX_PRECISION) { return areLongs && numbers.scale == 0 ? Type.I64 : Type.decimal(Math.max(PRECISION_MIN, wholeDigits + numbers.scale), numbers.scale);
       }
       return numbers.isUnsigned ? Type.I64 : Type.decimal(Type.MAX_PRECISION, numbers.scale);
     }

@@ -46,7 +46,7 @@ final class FirstDialectCalls {
       String name, List<Expression> a, Type declared, Dialect.Current current) {
     if (COMPARISON.matcher(name).matches()) {
       return Rewriter.rewrite(current.call(a), FirstDialectCalls::compareAsReal);
-    } else if (a.isEmpty()) {
+    } else if (SecondDialect.AVERAGE.matcher(name).matches() || name.equals("$EPOCH_OF_MINUS")) { return Expressions.cast(current.call(a), F64); } else if (a.isEmpty()) {
       return current.call(a);
     }
     Expression first = a.getFirst();
@@ -55,7 +55,6 @@ final class FirstDialectCalls {
       case "/" -> divide(Expressions.cast(first, F64), Expressions.cast(a.get(1), F64));
       case "%", "MOD" -> current.call(List.of(widen(first, Type.F32), nullIfZero(a.get(1))));
       case "SUM", "SUM OVER" -> first;
-case "AVG", "AVG OVER", "VARIANCE", "VAR_SAMP", "VAR_POP", "STDDEV", "STDDEV_SAMP", "STDDEV_POP", "$EPOCH_OF_MINUS" -> Expressions.cast(current.call(a), F64);
 case "EXP" -> current.call(doubles(a));
       case "FLOOR", "CEIL", "TRUNC" -> current.call(with(a, 0, unwidened(first)));
       case "ROUND" ->

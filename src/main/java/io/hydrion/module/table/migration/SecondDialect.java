@@ -8,16 +8,20 @@ import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.Expression.Input;
 import java.util.List;
+import java.util.regex.Pattern;
 import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.data.Type;
 
 /**
- * Plans the query of a view in SQL dialect 2, in which computed decimals had 18 digits, a SUM of
+ * Plans the query of a view in SQL dialect 2, in which computed decimals had 18 digits, averages had those of a double, a SUM of
  * BIGINT values was an integer, and a SMALLINT was an INTEGER (decision 251).
  */
 public final class SecondDialect {
-  private SecondDialect() {}
+  /** Matches the aggregates that both earlier dialects compute as doubles. */
+static final Pattern AVERAGE = Pattern.compile("AVG( OVER)?|VARIANCE|VAR_.*|STDDEV.*");
+
+private SecondDialect() {}
 
   /**
    * Returns a plan whose decimals have their saved types.
@@ -46,7 +50,10 @@ public final class SecondDialect {
   }
 
   private static Expression translate(String name, List<Expression> a, Type declared, Dialect.Current current) {
-    // A cast to NUMERIC left an exact number as it was.
+    if (AVERAGE.matcher(name).matches() && declared.isNumeric()) {
+return Expressions.cast(current.call(a), Type.NUMERIC);
+}
+// A cast to NUMERIC left an exact number as it was.
     return name.equals("$NUMERIC") && a.getFirst().type().isExact() ? a.getFirst() : current.call(a);
   }
 }

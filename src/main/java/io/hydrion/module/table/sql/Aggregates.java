@@ -148,8 +148,8 @@ static final List<SqlOperator> OWN =
    * Translates a Calcite aggregate call into an {@link AggregateCall}.
    *
    * @param a the arguments, over the columns of {@code input}
-* @param sumsExactly whether a SUM of integers is a NUMERIC
-*/ static AggregateCall call(SqlOperator function, List<Expression> a, boolean sumsExactly, boolean distinct, List<SortKey> order, Plan input) {
+* @param isExact whether the result is a NUMERIC also for integers, and for averages and variances
+*/ static AggregateCall call(SqlOperator function, List<Expression> a, boolean isExact, boolean distinct, List<SortKey> order, Plan input) {
     Kind kind = kind(function);
     Expression second = a.size() > 1 ? a.get(1) : null;
     Literal parameter =
@@ -168,11 +168,11 @@ static final List<SqlOperator> OWN =
     Expression argument = a.getFirst();
     Type type =
         switch (kind) {
-          case VAR_SAMP, VAR_POP -> argument.type().isExact() ? Type.NUMERIC : Type.F64;
-case AVG -> argument.type().isExact() ? Type.NUMERIC : argument.type();
+          case VAR_SAMP, VAR_POP -> isExact && argument.type().isExact() ? Type.NUMERIC : Type.F64;
+case AVG -> isExact && argument.type().isExact() ? Type.NUMERIC : argument.type();
 case PERCENTILE_CONT -> Type.F64;
           case STRING_AGG -> Type.TEXT;
-          case SUM -> argument.type().equals(Type.BOOL) ? Type.I64 : argument.type().isDecimal() || (argument.type().isInteger() && sumsExactly) ? Type.NUMERIC : argument.type(); default -> kind.isBivariate() ? Type.F64 : argument.type();
+          case SUM -> argument.type().equals(Type.BOOL) ? Type.I64 : argument.type().isDecimal() || (argument.type().isInteger() && isExact) ? Type.NUMERIC : argument.type(); default -> kind.isBivariate() ? Type.F64 : argument.type();
         };
     List<SortKey> keys =
         function.getName().endsWith(DESCENDING) ? List.of(SortKey.descending(argument)) : order;

@@ -19,7 +19,9 @@ import org.apache.calcite.rex.RexLiteral;
 import org.apache.calcite.rex.RexNode;
 import org.apache.calcite.rex.RexUtil;
 import org.apache.calcite.sql.SqlCollation;
+import org.apache.calcite.sql.SqlCall;
 import org.apache.calcite.sql.SqlKind;
+import org.apache.calcite.sql.SqlUtil;
 import org.apache.calcite.sql.SqlLiteral;
 import org.apache.calcite.sql.SqlNumericLiteral;
 import org.apache.calcite.sql.SqlNode;
@@ -90,6 +92,32 @@ return Math.max(number.precision(), number.scale()) > Type.MAX_PRECISION
 || (parent.isA(SqlKind.BINARY_ARITHMETIC) && (number.signum() == 0 || number.compareTo(BigDecimal.ONE) == 0));
 }
 
+/** Returns a call that stands for a number. */
+static SqlNode hide(SqlNumericLiteral number) {
+SqlParserPos position = number.getParserPosition();
+return ScalarFunctions.createCall("$NUMERIC", position, List.of(SqlLiteral.createCharString(number.getValueAs(BigDecimal.class).toString(), position)));
+}
+
+/** Hides numbers such as 1.50 in a column of VALUES that Calcite would pad to a common scale. */
+static void keepScales(SqlCall values) {
+List<SqlCall> rows = values.getOperandList().stream().filter(row -> row.getKind() == SqlKind.ROW).map(SqlCall.class::cast).toList();
+int width = rows.stream().mapToInt(SqlCall::operandCount).min().orElse(0);
+for (int i = 0; i < width; i++) {
+int column = i;
+boolean isMixed = rows.stream().<SqlNode>map(row -> row.operand(column)).filter(value -> !SqlUtil.isNullLiteral(value, false))
+.map(value -> value instanceof SqlNumericLiteral number && !isMisread(number, values) ? number.getValueAs(BigDecimal.class).scale() : -1).distinct().count() > 1;
+for (SqlCall row : rows) {
+if (isMixed && row.operand(i) instanceof SqlNumericLiteral number && endsInZero(number.getValueAs(BigDecimal.class))) {
+row.setOperand(i, hide(number));
+}
+}
+}
+}
+
+private static boolean endsInZero(BigDecimal number) {
+return number.scale() > Math.max(0, number.stripTrailingZeros().scale());
+}
+
 /**
 * Returns an expression builder whose string literals compare in UTF-8 order. Java's UTF-16 order
    * would put emoji before some letters.
@@ -112,7 +140,7 @@ return Math.max(number.precision(), number.scale()) > Type.MAX_PRECISION
                 || to == Operators.TIMESTAMPTZ
                 || (SqlTypeUtil.isCharacter(value.getType()) && SqlTypeUtil.isDatetime(type));
         // It would also pad a number with zeros, which hides how many it has of its own.
-boolean hasZeros = to == SqlTypeName.DECIMAL && value.getType().getPrecision() < SqlTypes.NUMERIC_PRECISION && value instanceof RexLiteral literal && literal.getValue() instanceof BigDecimal number && number.scale() > Math.max(0, number.stripTrailingZeros().scale()) && type.getScale() != number.scale();
+boolean hasZeros = to == SqlTypeName.DECIMAL && value.getType().getPrecision() < SqlTypes.NUMERIC_PRECISION && value instanceof RexLiteral literal && literal.getValue() instanceof BigDecimal number && endsInZero(number) && type.getScale() != number.scale();
 return hasZeros || (needsSettings && from != to && !RexUtil.isNullLiteral(value, true))
             ? makeCall(hasZeros ? types.of(Type.NUMERIC, type.isNullable()) : type, Operators.CAST, List.of(value))
             : super.makeCast(position, type, value, matchesNullability, isSafe, format);

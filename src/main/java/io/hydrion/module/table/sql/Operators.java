@@ -462,7 +462,10 @@ return known == null ? null : new SqlBasicTypeNameSpec(SqlTypes.name(known), pos
    * handling for casts.
    */
   static @Nullable SqlRexConvertlet convertlet(SqlCall call) {
-    SqlRexConvertlet standard = StandardConvertletTable.INSTANCE.get(call);
+    if (call.getOperator().getName().equals("SQRT")) {
+return StandardConvertletTable.INSTANCE::convertCall; // Calcite would make it a POWER
+}
+SqlRexConvertlet standard = StandardConvertletTable.INSTANCE.get(call);
     if (standard == null || call.getKind() != SqlKind.CAST || call.operandCount() != 2) {
       return standard;
     }

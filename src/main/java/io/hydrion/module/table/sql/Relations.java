@@ -353,7 +353,7 @@ final class Relations {
               List.of(new Branch(input.column(call.filterArg), counted)),
               new Literal(counted.type(), null)));
     }
-    return Aggregates.call(call.getAggregation(), a, scalars.sumsExactly(call.getType()), call.isDistinct(), order, input);
+    return Aggregates.call(call.getAggregation(), a, scalars.isExact(call.getType()), call.isDistinct(), order, input);
   }
 
   // ---- windows
@@ -431,7 +431,7 @@ final class Relations {
           new WindowCall.Nth(a.getFirst(), count(a.getLast(), 1, input), call.ignoreNulls, frame);
       default ->
           new WindowCall.Running(
-              Aggregates.call(call.getOperator(), a, scalars.sumsExactly(call.getType()), call.distinct, List.of(), input), frame);
+              Aggregates.call(call.getOperator(), a, scalars.isExact(call.getType()), call.distinct, List.of(), input), frame);
     };
   }
 

@@ -49,7 +49,7 @@ final class Rewrites {
   private Rewrites() {}
 
   /** Rewrites the direct children of a syntax node in place. */
-  static void partsOf(SqlNode parent) {
+  static void partsOf(SqlNode parent) { if (parent.getKind() == SqlKind.VALUES) { Literals.keepScales((SqlCall) parent); }
     replaceParts(parent, part -> rewrite(part, parent));
   }
 
@@ -109,14 +109,7 @@ final class Rewrites {
     if (node instanceof SqlUnknownLiteral literal) {
       return Literals.time(literal);
     }
-    if (node instanceof SqlNumericLiteral number && Literals.isMisread(number, parent)) {
-      return ScalarFunctions.createCall(
-          "$NUMERIC",
-          position,
-          List.of(
-              SqlLiteral.createCharString(
-                  number.getValueAs(BigDecimal.class).toString(), position)));
-    }
+    if (node instanceof SqlNumericLiteral number && Literals.isMisread(number, parent)) { return Literals.hide(number); }
     if (parent.getKind() == SqlKind.LIKE
         && node instanceof SqlCharStringLiteral text
         && (text.getValueAs(String.class).isEmpty()

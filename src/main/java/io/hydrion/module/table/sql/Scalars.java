@@ -244,8 +244,8 @@ private Type typeOf(RelDataType type) {
 return type.getSqlTypeName() == SqlTypeName.SMALLINT && parameters.dialect() != null ? Type.I32 : SqlTypes.of(type);
 }
 
-/** Returns whether an aggregate's integers are added up as decimals, which a SUM of earlier dialects does not. */
-boolean sumsExactly(RelDataType result) {
+/** Returns whether an aggregate of a type is computed as a NUMERIC. Earlier dialects use 64 bits. */
+boolean isExact(RelDataType result) {
 return SqlTypeUtil.isDecimal(result) && parameters.dialect() == null;
 }
 

@@ -145,7 +145,7 @@ return types.stream().allMatch(SqlTypeUtil::isExactNumeric) && types.stream().an
 ? of(Type.NUMERIC, types.stream().anyMatch(RelDataType::isNullable)) : null;
 }
 
-/** Finds the common type as PostgreSQL does for times, for different decimals, and for a REAL beside exact numbers. */
+/** Finds the common type as PostgreSQL does for times, for decimals of different scales, and for a REAL beside exact numbers. */
   @Override
   public @Nullable RelDataType leastRestrictive(List<RelDataType> types, SqlTypeMappingRule rule) {
     List<RelDataType> known = types.stream().filter(type -> !SqlTypeUtil.isNull(type)).toList();
@@ -156,7 +156,7 @@ return types.stream().allMatch(SqlTypeUtil::isExactNumeric) && types.stream().an
                 && inexact.stream().allMatch(type -> type.getSqlTypeName() == SqlTypeName.REAL)
             ? inexact.getFirst()
             : widestTime(known);
-if (common == null && known.stream().anyMatch(type -> !SqlTypeUtil.equalSansNullability(this, type, known.getFirst()))) {
+if (common == null && known.stream().anyMatch(type -> type.getScale() != known.getFirst().getScale())) {
 common = numericOf(known);
 }
     return common == null

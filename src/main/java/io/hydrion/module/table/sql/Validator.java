@@ -110,8 +110,10 @@ final class Validator extends SqlValidatorImpl {
 
   /** Makes the integer argument of a function a float, or a decimal if the digits are given too. */
   private void widenInteger(SqlValidatorScope scope, SqlBasicCall call) {
-    SqlNode value = call.operand(0);
-    if (SqlTypeUtil.isIntType(deriveType(scope, value))) {
+    if (call.operandCount() == 2 && call.getOperator().getName().equalsIgnoreCase("ROUND") && deriveType(scope, call.operand(1)).getSqlTypeName() == SqlTypeName.SMALLINT) {
+call.setOperand(1, Operators.cast(call.operand(1), Type.I32, call.getParserPosition())); // Calcite takes only an INTEGER
+}
+SqlNode value = call.operand(0); if (SqlTypeUtil.isIntType(deriveType(scope, value))) {
       SqlParserPos position = call.getParserPosition();
       call.setOperand(
           0,

@@ -213,12 +213,12 @@ FUNCTION yes_or_no(bool) text AS CASE WHEN $1 THEN 'YES' ELSE 'NO' END;
 FUNCTION _pg_char_max_length(oid, int4) int4 AS NULL;
 FUNCTION _pg_datetime_precision(oid, int4) int4 AS
   CASE WHEN $1 = 1082 THEN 0 WHEN $1 IN (1114, 1184) THEN 6 END;
-FUNCTION _pg_numeric_precision(oid, int4) int4 AS CASE $1 WHEN 23 THEN 32 WHEN 20 THEN 64
-  WHEN 700 THEN 24 WHEN 701 THEN 53 WHEN 1700 THEN ($2 - 4) >> 16 END;
+FUNCTION _pg_numeric_precision(oid, int4) int4 AS CASE $1 WHEN 21 THEN 16 WHEN 23 THEN 32 WHEN 20 THEN 64
+  WHEN 700 THEN 24 WHEN 701 THEN 53 WHEN 1700 THEN (nullif($2, -1) - 4) >> 16 END;
 FUNCTION _pg_numeric_precision_radix(oid, int4) int4 AS
-  CASE WHEN $1 IN (20, 23, 700, 701) THEN 2 WHEN $1 = 1700 THEN 10 END;
+  CASE WHEN $1 IN (20, 21, 23, 700, 701) THEN 2 WHEN $1 = 1700 THEN 10 END;
 FUNCTION _pg_numeric_scale(oid, int4) int4 AS
-  CASE WHEN $1 IN (20, 23) THEN 0 WHEN $1 = 1700 THEN ($2 - 4) & 65535 END;
+  CASE WHEN $1 IN (20, 21, 23) THEN 0 WHEN $1 = 1700 THEN (nullif($2, -1) - 4) & 65535 END;
 
 -- The only records are these pairs of an element x and its position n. They are kept as text.
 FUNCTION _pg_expandarray(int4[]) SETOF text AS
@@ -353,7 +353,7 @@ FUNCTION nullif(anyelement, anyelement) anyelement CALLED ON NULL AS
 FUNCTION "+", "-", "*", "/", "%", "&", "|", "<<", ">>"(anyelement, anyelement) anyelement;
 FUNCTION abs(anyelement) anyelement AS greatest($1, -$1);
 FUNCTION round(anyelement) numeric AS $1::int8;
-FUNCTION round(numeric, int4) numeric AS round($1 * ('1e' || $2)::numeric) / ('1e' || $2)::numeric;
+FUNCTION round(numeric, int4) numeric;
 
 -- Casts to varchar(n) and numeric(p, s) call these.
 FUNCTION apply_modifiers(text, int4) text AS left($1, $2);
@@ -365,7 +365,7 @@ FUNCTION apply_char_length(text, int4) text AS CASE WHEN length($1) < $2 OR left
 
 FUNCTION count(anyarray) int8;
 FUNCTION sum(int8[]) int8;
-FUNCTION sum(float8[]) float8;
+FUNCTION sum(anyarray) anyelement;
 FUNCTION avg(numeric[]) numeric AS (SELECT sum(x) / count(x) FROM unnest($1) x);
 FUNCTION min, least, bool_and(anyarray) anyelement AS (SELECT unnest($1) ORDER BY 1 LIMIT 1);
 FUNCTION max, greatest, bool_or(anyarray) anyelement AS
