@@ -94,8 +94,8 @@ class WrittenValuesTest {
               TABLE.CREATE a SCHEMA 7 b BOOL i I32 NULL l I64 f F32 d F64 m DECIMAL(10,2) t TEXT DICT
               TABLE.INSERT a NULL - ROWS 2 true - 9007199254740993 1.5 0.1 12.34 x false 7 0 0 0 0 x
               TABLE.INDEX a t
-              TABLE.CREATE b SCHEMA 5 d DATE s TIMESTAMP z TIMESTAMPTZ t TEXT y BYTES
-              TABLE.INSERT b ROWS 1 2026-01-05 "2026-01-05 10:00:00" "2026-01-05 10:00:00+02" text bytes
+              TABLE.CREATE b SCHEMA 7 d DATE s TIMESTAMP z TIMESTAMPTZ t TEXT y BYTES n NUMERIC k I16
+              TABLE.INSERT b ROWS 1 2026-01-05 "2026-01-05 10:00:00" "2026-01-05 10:00:00+02" text bytes -12.50 7
               """));
 
   private Hydrion server;

@@ -91,10 +91,10 @@ final class HashIndex {
         long hash;
         if (values.type().storage() == Type.Storage.BYTES
             && values.pool().length(values.entry(i)) > SHORT_BYTES_MAX) {
-          int row = i; ofLongStrings = ofLongStrings == null ? new Int2LongOpenHashMap() : ofLongStrings;
+          int row = i;
+          ofLongStrings = ofLongStrings == null ? new Int2LongOpenHashMap() : ofLongStrings;
           hash =
-              ofLongStrings.computeIfAbsent(
-                  values.entry(i), (int entry) -> values.hash(row, seed));
+              ofLongStrings.computeIfAbsent(values.entry(i), (int entry) -> values.hash(row, seed));
         } else {
           hash = hash(values, i);
         }

@@ -1,9 +1,8 @@
 package io.hydrion.module.table;
 
-import io.hydrion.module.table.expression.Function;
+import io.hydrion.module.table.data.Comparison;
 import io.hydrion.module.table.data.NumericMath;
 import io.hydrion.module.table.data.Numerics;
-import io.hydrion.module.table.data.Comparison;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Type.Kind;
 import io.hydrion.module.table.expression.Expression;
@@ -19,6 +18,7 @@ import io.hydrion.module.table.expression.Expression.IsNull;
 import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.module.table.expression.Expression.Not;
 import io.hydrion.module.table.expression.Expression.Or;
+import io.hydrion.module.table.expression.Function;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.Frame;
 import io.hydrion.module.table.plan.Plan;
@@ -50,7 +50,8 @@ import java.util.Map;
 import java.util.regex.Pattern;
 
 /**
- * A simple reference interpreter that evaluates query plans one row at a time. A value is a Long, a Double, a {@link Decimal}, a String with one character per byte, or null.
+ * A simple reference interpreter that evaluates query plans one row at a time. A value is a Long, a
+ * Double, a {@link Decimal}, a String with one character per byte, or null.
  */
 public final class Interpreter {
   /** The maximum number of rows that the reference interpreter handles. */
@@ -72,27 +73,41 @@ public final class Interpreter {
   }
 
   /** A NUMERIC, whose scale does not count in comparisons. */
-private record Decimal(BigDecimal value) implements Comparable<Decimal> {
-@Override public int compareTo(Decimal other) { return value.compareTo(other.value); }
+  private record Decimal(BigDecimal value) implements Comparable<Decimal> {
+    @Override
+    public int compareTo(Decimal other) {
+      return value.compareTo(other.value);
+    }
 
-@Override public boolean equals(Object other) { return other instanceof Decimal decimal && compareTo(decimal) == 0; }
+    @Override
+    public boolean equals(Object other) {
+      return other instanceof Decimal decimal && compareTo(decimal) == 0;
+    }
 
-@Override public int hashCode() { return value.stripTrailingZeros().hashCode(); }
+    @Override
+    public int hashCode() {
+      return value.stripTrailingZeros().hashCode();
+    }
 
-@Override public String toString() { return value.stripTrailingZeros().toPlainString(); }
-}
+    @Override
+    public String toString() {
+      return value.stripTrailingZeros().toPlainString();
+    }
+  }
 
-private final Map<Table, List<List<Object>>> tables;
+  private final Map<Table, List<List<Object>>> tables;
 
   public Interpreter(Map<Table, List<List<Object>>> tables) {
     this.tables = tables;
   }
 
   public static Object value(Type type, Object stored) {
-return type.isNumeric() && stored != null ? new Decimal((BigDecimal) Numerics.decode((byte[]) stored)) : value(stored);
-}
+    return type.isNumeric() && stored != null
+        ? new Decimal((BigDecimal) Numerics.decode((byte[]) stored))
+        : value(stored);
+  }
 
-public static Object value(Object stored) {
+  public static Object value(Object stored) {
     return stored instanceof byte[] bytes
         ? new String(bytes, StandardCharsets.ISO_8859_1)
         : stored instanceof Double d && d == 0 ? (Object) 0.0 : stored;
@@ -221,10 +236,14 @@ public static Object value(Object stored) {
           yield average ? sum / counted.size() : sum;
         }
         if (type.isNumeric()) {
-BigDecimal total = counted.stream().map(value -> exact(value, type)).reduce(BigDecimal.ZERO, BigDecimal::add);
-yield new Decimal(average ? NumericMath.divide(total, BigDecimal.valueOf(counted.size())) : total);
-}
-BigInteger sum = BigInteger.ZERO;
+          BigDecimal total =
+              counted.stream()
+                  .map(value -> exact(value, type))
+                  .reduce(BigDecimal.ZERO, BigDecimal::add);
+          yield new Decimal(
+              average ? NumericMath.divide(total, BigDecimal.valueOf(counted.size())) : total);
+        }
+        BigInteger sum = BigInteger.ZERO;
         for (Object value : counted) {
           sum = sum.add(BigInteger.valueOf((Long) value));
         }
@@ -415,7 +434,10 @@ BigInteger sum = BigInteger.ZERO;
     return value.longValueExact();
   }
 
-  private static BigDecimal exact(Object value, Type type) { if (value instanceof Decimal decimal) { return decimal.value; }
+  private static BigDecimal exact(Object value, Type type) {
+    if (value instanceof Decimal decimal) {
+      return decimal.value;
+    }
     return value instanceof Double d
         ? BigDecimal.valueOf(d)
         : BigDecimal.valueOf((Long) value, type.scale());
@@ -439,11 +461,13 @@ BigInteger sum = BigInteger.ZERO;
           ? Math.floorDiv((Long) value, 86_400_000_000L)
           : (Long) value * 86_400_000_000L;
     }
-    if (from.isString()) { return value; } else if (to.isNumeric()) { return new Decimal(exact(value, from)); }
+    if (from.isString()) {
+      return value;
+    } else if (to.isNumeric()) {
+      return new Decimal(exact(value, from));
+    }
     RoundingMode mode =
-        from.isFloat() && to.isInteger()
-            ? RoundingMode.HALF_EVEN
-            : RoundingMode.HALF_UP;
+        from.isFloat() && to.isInteger() ? RoundingMode.HALF_EVEN : RoundingMode.HALF_UP;
     return fit(exact(value, from).setScale(to.scale(), mode).unscaledValue(), to);
   }
 
@@ -455,7 +479,9 @@ BigInteger sum = BigInteger.ZERO;
     Type first = call.arguments().getFirst().type();
     Object x = a.getFirst();
     Object y = a.getLast();
-if (type.isNumeric()) { return new Decimal(numeric(call, exact(x, first), exact(y, Type.I64))); }
+    if (type.isNumeric()) {
+      return new Decimal(numeric(call, exact(x, first), exact(y, Type.I64)));
+    }
     return switch (call.function()) {
       case ADD, SUBTRACT, MULTIPLY, DIVIDE, CHECKED_DIVIDE, QUOTIENT, MODULO ->
           type.isFloat()
@@ -500,23 +526,26 @@ if (type.isNumeric()) { return new Decimal(numeric(call, exact(x, first), exact(
   }
 
   private static BigDecimal numeric(Call call, BigDecimal x, BigDecimal y) {
-if (y.signum() == 0 && (call.function() == Function.DIVIDE || call.function() == Function.MODULO)) { refuseZero(); }
-return switch (call.function()) {
-case ADD -> x.add(y);
-case SUBTRACT -> x.subtract(y);
-case MULTIPLY -> x.multiply(y);
-case DIVIDE -> NumericMath.divide(x, y);
-case MODULO -> x.remainder(y).setScale(Math.max(x.scale(), y.scale()));
-case NEGATE -> x.negate();
-case ABS -> x.abs();
-case FLOOR -> x.setScale(0, RoundingMode.FLOOR);
-case CEIL -> x.setScale(0, RoundingMode.CEILING);
-case ROUND -> x.setScale(y.intValue(), RoundingMode.HALF_UP);
-default -> throw new IllegalArgumentException(call.function().name());
-};
-}
+    if (y.signum() == 0
+        && (call.function() == Function.DIVIDE || call.function() == Function.MODULO)) {
+      refuseZero();
+    }
+    return switch (call.function()) {
+      case ADD -> x.add(y);
+      case SUBTRACT -> x.subtract(y);
+      case MULTIPLY -> x.multiply(y);
+      case DIVIDE -> NumericMath.divide(x, y);
+      case MODULO -> x.remainder(y).setScale(Math.max(x.scale(), y.scale()));
+      case NEGATE -> x.negate();
+      case ABS -> x.abs();
+      case FLOOR -> x.setScale(0, RoundingMode.FLOOR);
+      case CEIL -> x.setScale(0, RoundingMode.CEILING);
+      case ROUND -> x.setScale(y.intValue(), RoundingMode.HALF_UP);
+      default -> throw new IllegalArgumentException(call.function().name());
+    };
+  }
 
-private static boolean like(String text, String pattern) {
+  private static boolean like(String text, String pattern) {
     StringBuilder regex = new StringBuilder();
     for (int i = 0; i < pattern.length(); i++) {
       char c = pattern.charAt(i);

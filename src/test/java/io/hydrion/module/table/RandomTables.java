@@ -85,7 +85,8 @@ public final class RandomTables {
   static Object value(Type type, int n) {
     return switch (type.kind()) {
       case BOOL -> (long) (n & 1);
-      case I16, I32, I64, DECIMAL -> (long) n; case NUMERIC -> Numerics.encode(n, 2);
+      case I16, I32, I64, DECIMAL -> (long) n;
+      case NUMERIC -> Numerics.encode(n, 2);
       // Use multiples of 0.25, so that floating-point sums are exact in any order.
       case F32, F64 -> n / 4.0;
       case DATE -> 9000L + n;

@@ -1,11 +1,11 @@
 package io.hydrion.module.table.aggregate;
 
-import io.hydrion.module.table.expression.Expression;
-import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.plan.AggregateCall;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -34,13 +34,18 @@ public abstract class Accumulator {
 
   public abstract void release();
 
-  /** Returns what a call's accumulator is given: its arguments, except that integers and DECIMAL values are added up without their cast to NUMERIC. */
-public static List<Expression> inputs(AggregateCall call) {
-boolean isSum = call.kind() == AggregateCall.Kind.SUM || call.kind() == AggregateCall.Kind.AVG;
-return isSum && !call.distinct() ? List.of(Expressions.withoutCastToNumeric(call.required())) : call.arguments();
-}
+  /**
+   * Returns what a call's accumulator is given: its arguments, except that integers and DECIMAL
+   * values are added up without their cast to NUMERIC.
+   */
+  public static List<Expression> inputs(AggregateCall call) {
+    boolean isSum = call.kind() == AggregateCall.Kind.SUM || call.kind() == AggregateCall.Kind.AVG;
+    return isSum && !call.distinct()
+        ? List.of(Expressions.withoutCastToNumeric(call.required()))
+        : call.arguments();
+  }
 
-public static Accumulator of(AggregateCall call, Budget memory) {
+  public static Accumulator of(AggregateCall call, Budget memory) {
     if (call.distinct()
         && call.kind() != AggregateCall.Kind.MIN
         && call.kind() != AggregateCall.Kind.MAX
@@ -53,8 +58,13 @@ public static Accumulator of(AggregateCall call, Budget memory) {
       case SUM, AVG ->
           type.isFloat()
               ? new DoubleSum(call.kind() == AggregateCall.Kind.AVG, memory)
-              : type.isNumeric() ? new NumericSums(call.kind(), memory) : new LongSum(type, call.kind() == AggregateCall.Kind.AVG, memory);
-      case VAR_SAMP, VAR_POP -> type.isNumeric() ? new NumericSums(call.kind(), memory) : new Variance(call.kind() == AggregateCall.Kind.VAR_SAMP, memory);
+              : type.isNumeric()
+                  ? new NumericSums(call.kind(), memory)
+                  : new LongSum(type, call.kind() == AggregateCall.Kind.AVG, memory);
+      case VAR_SAMP, VAR_POP ->
+          type.isNumeric()
+              ? new NumericSums(call.kind(), memory)
+              : new Variance(call.kind() == AggregateCall.Kind.VAR_SAMP, memory);
       case COVAR_SAMP, COVAR_POP, CORR, REGR_SLOPE, REGR_INTERCEPT, REGR_R2 ->
           new Covariance(call.kind(), memory);
       case ARG_MIN, ARG_MAX -> new ArgMinMax(call, memory);

@@ -1,8 +1,8 @@
 package io.hydrion.module.table.aggregate;
 
-import io.hydrion.module.table.data.Doubles;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.Doubles;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.plan.AggregateCall;
 import java.util.Arrays;
@@ -67,8 +67,12 @@ final class Covariance extends Accumulator {
   }
 
   private void addMeans(int at, double count, double y, double x) {
-    boolean isFinite = Double.isFinite(y) && Double.isFinite(x) && Double.isFinite(moments[at + MEAN_Y]) && Double.isFinite(moments[at + MEAN_X]);
-double before = moments[at + COUNT];
+    boolean isFinite =
+        Double.isFinite(y)
+            && Double.isFinite(x)
+            && Double.isFinite(moments[at + MEAN_Y])
+            && Double.isFinite(moments[at + MEAN_X]);
+    double before = moments[at + COUNT];
     double share = count / (before + count);
     double dy = y - moments[at + MEAN_Y];
     double dx = x - moments[at + MEAN_X];
@@ -78,9 +82,9 @@ double before = moments[at + COUNT];
     moments[at + YY] += before * share * dy * dy;
     moments[at + XX] += before * share * dx * dx;
     moments[at + XY] += before * share * dx * dy;
-if (isFinite && !(Double.isFinite(moments[at + YY]) && Double.isFinite(moments[at + XX]))) {
-throw Doubles.overflow();
-}
+    if (isFinite && !(Double.isFinite(moments[at + YY]) && Double.isFinite(moments[at + XX]))) {
+      throw Doubles.overflow();
+    }
   }
 
   @Override

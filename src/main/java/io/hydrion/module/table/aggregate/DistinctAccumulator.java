@@ -1,6 +1,5 @@
 package io.hydrion.module.table.aggregate;
 
-import io.hydrion.module.table.expression.Expression.Input;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Scratch;
@@ -8,6 +7,7 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.encoding.OpenSegment;
 import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expression.Input;
 import io.hydrion.module.table.plan.AggregateCall;
 import java.util.List;
 import java.util.Objects;

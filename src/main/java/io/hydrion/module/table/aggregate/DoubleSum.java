@@ -1,8 +1,8 @@
 package io.hydrion.module.table.aggregate;
 
-import io.hydrion.module.table.data.Doubles;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.Doubles;
 import io.hydrion.module.table.data.Vector;
 import java.util.Arrays;
 import java.util.List;
@@ -26,9 +26,9 @@ final class DoubleSum extends Accumulator {
       int length = (int) Math.min(Integer.MAX_VALUE - 8L, Math.max(64, known + known / 2L));
       memory.reserve(8L * (length - sums.length));
       int old = sums.length;
-sums = Arrays.copyOf(sums, length);
-// As in PostgreSQL, the SUM of -0 is -0, and its average is 0.
-Arrays.fill(sums, old, length, isAverage ? 0.0 : -0.0);
+      sums = Arrays.copyOf(sums, length);
+      // As in PostgreSQL, the SUM of -0 is -0, and its average is 0.
+      Arrays.fill(sums, old, length, isAverage ? 0.0 : -0.0);
     }
     return sums;
   }
@@ -42,21 +42,31 @@ Arrays.fill(sums, old, length, isAverage ? 0.0 : -0.0);
     boolean[] nulls = values.nulls();
     if (groups == null && nulls == null) {
       double sum = sum(from, n);
-if (Double.isFinite(sum)) { plus(to, 0, sum); return; } }
+      if (Double.isFinite(sum)) {
+        plus(to, 0, sum);
+        return;
+      }
+    }
     for (int i = 0; i < n; i++) {
       if (nulls == null || !nulls[i]) {
-        plus(to, groups == null ? 0 : groups[i], from[i]); } } }
+        plus(to, groups == null ? 0 : groups[i], from[i]);
+      }
+    }
+  }
 
-private static void plus(double[] to, int group, double value) {
-to[group] = Doubles.checked(to[group] + value, to[group], value);
-}
+  private static void plus(double[] to, int group, double value) {
+    to[group] = Doubles.checked(to[group] + value, to[group], value);
+  }
 
   /**
    * Sums an array using four independent partial sums, so that each addition need not wait for the
    * previous one.
    */
   private static double sum(double[] from, int n) {
-    double a = -0.0; double b = -0.0; double c = -0.0; double d = -0.0;
+    double a = -0.0;
+    double b = -0.0;
+    double c = -0.0;
+    double d = -0.0;
     int i = 0;
     for (; i + 4 <= n; i += 4) {
       a += from[i];

@@ -177,7 +177,8 @@ public final class KeyTable {
 
     private void numberKnown(Vector keys, int n, Scratch scratch, int[] numbers, boolean add) {
       if (type.storage() == Type.Storage.BYTES) {
-        numberStrings(keys.first(n).keys(Budget.NONE), n, numbers, add); } else if (add) {
+        numberStrings(keys.first(n).keys(Budget.NONE), n, numbers, add);
+      } else if (add) {
         longs.add(Doubles.order(keys, scratch), n, numbers);
       } else {
         longs.find(Doubles.order(keys, scratch), n, numbers);

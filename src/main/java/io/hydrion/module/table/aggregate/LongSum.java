@@ -1,13 +1,13 @@
 package io.hydrion.module.table.aggregate;
 
-import java.math.BigDecimal;
-import java.math.BigInteger;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Decimals;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
+import java.math.BigDecimal;
+import java.math.BigInteger;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -128,9 +128,10 @@ final class LongSum extends Accumulator {
       if (count == 0) {
         to.appendNull();
       } else if (to.type().isNumeric()) {
-BigInteger sum = BigInteger.valueOf(above).shiftLeft(Long.SIZE).add(BigInteger.valueOf(sums[i]));
-to.appendValue(NumericSums.encode(new BigDecimal(sum, type.scale()), isAverage, count));
-} else if (isAverage) {
+        BigInteger sum =
+            BigInteger.valueOf(above).shiftLeft(Long.SIZE).add(BigInteger.valueOf(sums[i]));
+        to.appendValue(NumericSums.encode(new BigDecimal(sum, type.scale()), isAverage, count));
+      } else if (isAverage) {
         to.append((above * 0x1p64 + sums[i]) / count / unit);
       } else if (above != 0 || !to.type().holds(sums[i])) {
         throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error(

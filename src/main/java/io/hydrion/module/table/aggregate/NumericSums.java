@@ -1,15 +1,15 @@
 package io.hydrion.module.table.aggregate;
 
-import io.hydrion.module.table.plan.AggregateCall;
-import java.util.Arrays;
-import java.math.BigDecimal;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
-import java.util.List;
-import org.jspecify.annotations.Nullable;
 import io.hydrion.module.table.data.NumericMath;
 import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.plan.AggregateCall;
+import java.math.BigDecimal;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** SUM, AVG and the variances of NUMERIC values, from their exact sums. */
 public final class NumericSums extends Accumulator {
@@ -126,7 +126,8 @@ public final class NumericSums extends Accumulator {
       if (divisor <= 0) {
         to.appendNull();
       } else if (isVariance) {
-        to.appendValue(Numerics.encode(NumericMath.variance(sums[group], squares[group], count, divisor)));
+        to.appendValue(
+            Numerics.encode(NumericMath.variance(sums[group], squares[group], count, divisor)));
       } else {
         to.appendValue(encode(sums[group], kind == AggregateCall.Kind.AVG, count));
       }
@@ -136,7 +137,9 @@ public final class NumericSums extends Accumulator {
   /** Encodes a sum, or the average of its values. */
   static byte[] encode(Number sum, boolean isAverage, long count) {
     return Numerics.encode(
-        isAverage && sum instanceof BigDecimal total ? NumericMath.divide(total, BigDecimal.valueOf(count)) : sum);
+        isAverage && sum instanceof BigDecimal total
+            ? NumericMath.divide(total, BigDecimal.valueOf(count))
+            : sum);
   }
 
   @Override

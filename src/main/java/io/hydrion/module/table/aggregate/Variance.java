@@ -1,8 +1,8 @@
 package io.hydrion.module.table.aggregate;
 
-import io.hydrion.module.table.data.Doubles;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.Doubles;
 import io.hydrion.module.table.data.Vector;
 import java.util.Arrays;
 import java.util.List;
@@ -75,18 +75,18 @@ public final class Variance extends Accumulator {
 
   private void combine(int at, double count, double mean, double squares) {
     boolean isFinite = Double.isFinite(mean) && Double.isFinite(moments[at + 1]);
-double before = moments[at];
+    double before = moments[at];
     double distance = mean - moments[at + 1];
     double share = count / (before + count);
     moments[at] += count;
     moments[at + 1] += distance * share;
     moments[at + 2] += squares + before * share * distance * distance;
-if (!isFinite) {
-moments[at + 1] = Double.NaN;
-moments[at + 2] = Double.NaN;
-} else if (!Double.isFinite(moments[at + 2])) {
-throw Doubles.overflow();
-}
+    if (!isFinite) {
+      moments[at + 1] = Double.NaN;
+      moments[at + 2] = Double.NaN;
+    } else if (!Double.isFinite(moments[at + 2])) {
+      throw Doubles.overflow();
+    }
   }
 
   /** Empties a group. */

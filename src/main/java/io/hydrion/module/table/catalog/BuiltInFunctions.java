@@ -2,11 +2,10 @@ package io.hydrion.module.table.catalog;
 
 import static java.util.stream.Collectors.joining;
 
-import io.hydrion.module.table.data.Doubles;
-import java.util.Map;
-import io.hydrion.module.table.data.Numerics;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.Doubles;
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
@@ -19,13 +18,12 @@ import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.Function;
 import io.hydrion.util.Bytes;
-import java.math.BigDecimal;
-import java.math.MathContext;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -50,9 +48,20 @@ final class BuiltInFunctions {
       Pattern.compile(
           "(?!(time|timestamp|interval|position|precision|row|values|exists|current_time(stamp)?)$)[a-z_][a-z0-9_]*");
 
-  private static final Map<String, Function> OPERATORS = Map.of("+", Function.ADD, "-", Function.SUBTRACT, "*", Function.MULTIPLY, "/", Function.DIVIDE, "%", Function.MODULO);
+  private static final Map<String, Function> OPERATORS =
+      Map.of(
+          "+",
+          Function.ADD,
+          "-",
+          Function.SUBTRACT,
+          "*",
+          Function.MULTIPLY,
+          "/",
+          Function.DIVIDE,
+          "%",
+          Function.MODULO);
 
-/** Computes a function from its arguments. */
+  /** Computes a function from its arguments. */
   interface Body {
     @Nullable Object apply(Object[] arguments);
   }
@@ -69,11 +78,11 @@ final class BuiltInFunctions {
       case ">=" -> a -> CatalogValues.compare(a[0], a[1], budget) >= 0;
       case "NOT" -> a -> !(boolean) a[0];
       case "+", "-", "*", "/", "%", "&", "|", "<<", ">>" -> operator(name, result, budget);
-case "count" -> a -> values(a[0]).count();
-case "sum" -> {
-Body plus = operator("+", result, budget);
-yield a -> values(a[0]).reduce((x, y) -> plus.apply(new Object[] {x, y})).orElse(null);
-}
+      case "count" -> a -> values(a[0]).count();
+      case "sum" -> {
+        Body plus = operator("+", result, budget);
+        yield a -> values(a[0]).reduce((x, y) -> plus.apply(new Object[] {x, y})).orElse(null);
+      }
       case "[]" -> a -> element(a[0], (long) a[1] - (types.getFirst().isVector() ? 0 : 1));
       case "cardinality" -> a -> (long) ((Object[]) a[0]).length;
       case "pg_typeof" -> a -> (long) types.getFirst().oid();
@@ -97,15 +106,15 @@ yield a -> values(a[0]).reduce((x, y) -> plus.apply(new Object[] {x, y})).orElse
   }
 
   private static Body operator(String name, CatalogType type, Budget budget) {
-if (type.equals(CatalogType.NUMERIC) && OPERATORS.containsKey(name)) {
-return ofEngine(OPERATORS.get(name), List.of(type, type), budget);
-} else if (!("+-*/".contains(name) ? CatalogType.FLOAT8 : CatalogType.INT8).accepts(type)) {
-throw SqlState.UNDEFINED_FUNCTION.error("type %s has no operator %s", type.sqlName(), name);
-}
-return a -> arithmetic(name, a[0], a[1], type);
-}
+    if (type.equals(CatalogType.NUMERIC) && OPERATORS.containsKey(name)) {
+      return ofEngine(OPERATORS.get(name), List.of(type, type), budget);
+    } else if (!("+-*/".contains(name) ? CatalogType.FLOAT8 : CatalogType.INT8).accepts(type)) {
+      throw SqlState.UNDEFINED_FUNCTION.error("type %s has no operator %s", type.sqlName(), name);
+    }
+    return a -> arithmetic(name, a[0], a[1], type);
+  }
 
-/** Reserves a multiple of the arguments' size before each call. */
+  /** Reserves a multiple of the arguments' size before each call. */
   private static Body counted(int factor, Budget budget, Body body) {
     return arguments -> {
       budget.reserve(factor * CatalogValues.checkSize(CatalogValues.bytes(arguments)));
@@ -119,7 +128,10 @@ return a -> arithmetic(name, a[0], a[1], type);
         type ->
             inputs.add(
                 new Expression.Input(
-                    inputs.size(), type.equals(CatalogType.TEXT) ? Type.TEXT : type.equals(CatalogType.NUMERIC) ? Type.NUMERIC : Type.I64)));
+                    inputs.size(),
+                    type.equals(CatalogType.TEXT)
+                        ? Type.TEXT
+                        : type.equals(CatalogType.NUMERIC) ? Type.NUMERIC : Type.I64)));
     Evaluator evaluator = Evaluator.of(Expressions.call(function, inputs));
     Scratch scratch = new Scratch(budget, 1, budget::check);
     return arguments -> {
@@ -127,13 +139,21 @@ return a -> arithmetic(name, a[0], a[1], type);
       Vector[] columns = new Vector[arguments.length];
       for (int i = 0; i < columns.length; i++) {
         ColumnBuilder column = new ColumnBuilder(inputs.get(i).type(), scratch.texts());
-        column.appendValue(arguments[i] instanceof String text ? Bytes.utf8(text) : column.type().isNumeric() ? Numerics.encode((Number) arguments[i]) : arguments[i]);
+        column.appendValue(
+            arguments[i] instanceof String text
+                ? Bytes.utf8(text)
+                : column.type().isNumeric()
+                    ? Numerics.encode((Number) arguments[i])
+                    : arguments[i]);
         columns[i] = column.view();
       }
       Object value = evaluator.evaluate(Batch.of(1, columns, scratch)).get(0);
       if (value instanceof byte[] text) {
         budget.reserve(48 + 2L * text.length);
-        value = evaluator.type().isNumeric() ? Numerics.decode(text) : new String(text, StandardCharsets.UTF_8);
+        value =
+            evaluator.type().isNumeric()
+                ? Numerics.decode(text)
+                : new String(text, StandardCharsets.UTF_8);
       }
       scratch.release(mark);
       return value instanceof Long truth && evaluator.type().equals(Type.BOOL)
@@ -159,8 +179,6 @@ return a -> arithmetic(name, a[0], a[1], type);
       throw TableException.value("bigint out of range");
     }
   }
-
-  
 
   private static long arithmetic(String operator, long x, long y) {
     return switch (operator) {

@@ -3,8 +3,6 @@ package io.hydrion.module.table.catalog;
 import static java.util.Objects.requireNonNull;
 import static java.util.stream.Collectors.joining;
 
-import java.math.BigDecimal;
-import io.hydrion.module.table.data.Decimals;
 import io.hydrion.module.table.catalog.BuiltInFunctions.Body;
 import io.hydrion.module.table.catalog.CatalogDefinitions.Routine;
 import io.hydrion.module.table.catalog.CatalogPlan.Computation;
@@ -16,8 +14,10 @@ import io.hydrion.module.table.catalog.CatalogPlan.Variable;
 import io.hydrion.module.table.catalog.CatalogSyntax.Term;
 import io.hydrion.module.table.catalog.CatalogType.Kind;
 import io.hydrion.module.table.data.Casts;
+import io.hydrion.module.table.data.Decimals;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.Type;
+import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -212,11 +212,19 @@ final class CallCompiler {
       case "FLOAT to INTEGER" ->
           value ->
               CatalogValues.checkRange(
-                  value instanceof BigDecimal number ? Decimals.of(number, Type.I64) : Casts.toLong((double) value, Type.F64, Type.I64),
+                  value instanceof BigDecimal number
+                      ? Decimals.of(number, Type.I64)
+                      : Casts.toLong((double) value, Type.F64, Type.I64),
                   to);
       case "BOOLEAN to INTEGER" -> value -> (boolean) value ? 1L : 0L;
       case "INTEGER to BOOLEAN" -> value -> (long) value != 0;
-      case "INTEGER to FLOAT", "FLOAT to FLOAT" -> value -> !to.equals(CatalogType.NUMERIC) ? (Object) ((Number) value).doubleValue() : value instanceof Long whole ? BigDecimal.valueOf(whole) : Decimals.ofFloat((double) value, Type.F64);
+      case "INTEGER to FLOAT", "FLOAT to FLOAT" ->
+          value ->
+              !to.equals(CatalogType.NUMERIC)
+                  ? (Object) ((Number) value).doubleValue()
+                  : value instanceof Long whole
+                      ? BigDecimal.valueOf(whole)
+                      : Decimals.ofFloat((double) value, Type.F64);
       default ->
           throw SqlState.DATATYPE_MISMATCH.error(
               "cannot cast type %s to %s", from.sqlName(), to.sqlName());

@@ -150,9 +150,7 @@ public record CatalogType(
     return name.startsWith("reg");
   }
 
-  /**
-   * Returns the type that clients receive: text for OID aliases and vectors.
-   */
+  /** Returns the type that clients receive: text for OID aliases and vectors. */
   CatalogType printable() {
     return isOidAlias() || isVector()
         ? TEXT

@@ -2,18 +2,18 @@ package io.hydrion.module.table.catalog;
 
 import static java.util.stream.Collectors.joining;
 
-import java.math.BigDecimal;
-import io.hydrion.module.table.data.Numerics;
-import io.hydrion.module.table.format.PostgresWriter;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.Doubles;
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Utf8;
 import io.hydrion.module.table.data.ValueText;
+import io.hydrion.module.table.format.PostgresWriter;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
+import java.math.BigDecimal;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -45,7 +45,7 @@ final class CatalogValues {
     return switch (left) {
       case Long number -> number.compareTo((Long) right);
       case BigDecimal number when right instanceof BigDecimal other -> number.compareTo(other);
-case Number number -> Long.compare(order(number), order((Number) right));
+      case Number number -> Long.compare(order(number), order((Number) right));
       case String text -> Utf8.compare(text, (String) right);
       case Boolean truth -> truth.compareTo((Boolean) right);
       default -> Arrays.compare((Object[]) left, (Object[]) right, (a, b) -> compare(a, b, budget));
@@ -53,14 +53,18 @@ case Number number -> Long.compare(order(number), order((Number) right));
   }
 
   /** A numeric gets here only beside one that is NaN or infinite. */
-private static long order(Number number) { return number instanceof Double value ? Doubles.order(value) : 0; }
+  private static long order(Number number) {
+    return number instanceof Double value ? Doubles.order(value) : 0;
+  }
 
-/** Estimates the heap size of a value or a row in bytes, as if it shared nothing. */
+  /** Estimates the heap size of a value or a row in bytes, as if it shared nothing. */
   static long bytes(@Nullable Object value) {
     if (!(value instanceof Object[] array)) {
       return value instanceof String text
           ? 24 + 2L * text.length()
-          : value instanceof BigDecimal number ? 128L + number.precision() + number.scale() : value instanceof Double ? 64 : 8;
+          : value instanceof BigDecimal number
+              ? 128L + number.precision() + number.scale()
+              : value instanceof Double ? 64 : 8;
     }
     long bytes = 64;
     for (Object element : array) {
@@ -94,7 +98,10 @@ private static long order(Number number) { return number instanceof Double value
     return switch (type.kind()) {
       case STRING, PSEUDO -> text;
       case INTEGER -> (Object) checkRange(ValueText.parseLong(Type.I64, Bytes.utf8(text)), type);
-      case FLOAT -> type.equals(CatalogType.NUMERIC) ? Numerics.parse(text) : (Object) ValueText.parseDouble(Type.F64, Bytes.utf8(text));
+      case FLOAT ->
+          type.equals(CatalogType.NUMERIC)
+              ? Numerics.parse(text)
+              : (Object) ValueText.parseDouble(Type.F64, Bytes.utf8(text));
       case BOOLEAN -> (Object) (ValueText.parseLong(Type.BOOL, Bytes.utf8(text)) != 0);
       case ARRAY ->
           parseArray(type.isVector() ? "{" + text.replace(' ', ',') + "}" : text.strip(), type);
@@ -138,7 +145,8 @@ private static long order(Number number) { return number instanceof Double value
   static String format(Object value) {
     return switch (value) {
       case Boolean truth -> truth ? "t" : "f";
-      case Double number -> ValueText.formatSql(Type.F64, number); case BigDecimal number -> number.toPlainString();
+      case Double number -> ValueText.formatSql(Type.F64, number);
+      case BigDecimal number -> number.toPlainString();
       case Object[] array ->
           Arrays.stream(array).map(CatalogValues::formatElement).collect(joining(",", "{", "}"));
       default -> value.toString();
@@ -156,7 +164,9 @@ private static long order(Number number) { return number instanceof Double value
   static byte[] encode(Object value, CatalogType type) {
     return switch (value) {
       case Boolean truth -> new byte[] {(byte) (truth ? 1 : 0)};
-      case Number number when type.equals(CatalogType.NUMERIC) -> PostgresWriter.binary(number); case Long number -> Arrays.copyOfRange(ByteBuffer.allocate(8).putLong(number).array(), 8 - type.length(), 8);
+      case Number number when type.equals(CatalogType.NUMERIC) -> PostgresWriter.binary(number);
+      case Long number ->
+          Arrays.copyOfRange(ByteBuffer.allocate(8).putLong(number).array(), 8 - type.length(), 8);
       case Double number ->
           encode(
               type.length() == 4

@@ -76,11 +76,12 @@ public final class CpuEngine {
    */
   public static Result execute(Plan plan, Query query) {
     Speculation speculation = new Speculation(Optimizer.optimize(plan));
-return speculation.run(query, () -> executeAsIs(speculation.plan(), query)); }
+    return speculation.run(query, () -> executeAsIs(speculation.plan(), query));
+  }
 
-static Result executeAsIs(Plan plan, Query query) {
-return new CpuEngine(plan, query).collect().result();
-}
+  static Result executeAsIs(Plan plan, Query query) {
+    return new CpuEngine(plan, query).collect().result();
+  }
 
   /**
    * Computes a plan's rows like {@link #execute}, but only if it reads so few table rows, as with

@@ -1,11 +1,11 @@
 package io.hydrion.module.table.cpu;
 
-import io.hydrion.module.table.data.Doubles;
-import io.hydrion.module.table.aggregate.NumericSums;
 import io.hydrion.module.table.aggregate.Accumulator;
+import io.hydrion.module.table.aggregate.NumericSums;
 import io.hydrion.module.table.aggregate.Variance;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Decimals;
+import io.hydrion.module.table.data.Doubles;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.Type;
@@ -76,8 +76,8 @@ final class FrameAggregates {
   private @Nullable States states(int nodes) {
     return switch (call.kind()) {
       case COUNT, MIN, MAX -> new Totals(nodes);
-case SUM, AVG -> call.type().isNumeric() ? new ExactSums(nodes) : new Totals(nodes);
-case VAR_SAMP, VAR_POP -> call.type().isNumeric() ? new ExactSums(nodes) : new Moments(nodes);
+      case SUM, AVG -> call.type().isNumeric() ? new ExactSums(nodes) : new Totals(nodes);
+      case VAR_SAMP, VAR_POP -> call.type().isNumeric() ? new ExactSums(nodes) : new Moments(nodes);
       case SINGLE,
           PERCENTILE_CONT,
           PERCENTILE_DISC,
@@ -281,7 +281,9 @@ case VAR_SAMP, VAR_POP -> call.type().isNumeric() ? new ExactSums(nodes) : new M
         int order = values().compare((int) total, values(), (int) old);
         totals[node] = (call.kind() == Kind.MAX ? order > 0 : order < 0) ? total : old;
       } else if (type.isFloat()) {
-        double x = Double.longBitsToDouble(old); double y = Double.longBitsToDouble(total); totals[node] = Double.doubleToRawLongBits(Doubles.checked(x + y, x, y));
+        double x = Double.longBitsToDouble(old);
+        double y = Double.longBitsToDouble(total);
+        totals[node] = Double.doubleToRawLongBits(Doubles.checked(x + y, x, y));
       } else {
         long sum = old + total;
         carries[node] += ((old ^ sum) & (total ^ sum)) >= 0 ? 0 : sum < 0 ? 1 : -1;
@@ -349,19 +351,36 @@ case VAR_SAMP, VAR_POP -> call.type().isNumeric() ? new ExactSums(nodes) : new M
     }
   }
 
-private final class ExactSums implements States {
-private final NumericSums nodes = new NumericSums(call.kind(), query.budget());
+  private final class ExactSums implements States {
+    private final NumericSums nodes = new NumericSums(call.kind(), query.budget());
 
-ExactSums(int count) { nodes.reserve(count); }
+    ExactSums(int count) {
+      nodes.reserve(count);
+    }
 
-@Override public void clearFrame() { nodes.clear(0); }
+    @Override
+    public void clearFrame() {
+      nodes.clear(0);
+    }
 
-@Override public void add(int node, int row) { nodes.add(node, values(), row); }
+    @Override
+    public void add(int node, int row) {
+      nodes.add(node, values(), row);
+    }
 
-@Override public void merge(int node, int other) { nodes.merge(node, nodes, other); }
+    @Override
+    public void merge(int node, int other) {
+      nodes.merge(node, nodes, other);
+    }
 
-@Override public void finishFrame(ColumnBuilder to) { nodes.finish(1, to); }
+    @Override
+    public void finishFrame(ColumnBuilder to) {
+      nodes.finish(1, to);
+    }
 
-@Override public void release() { nodes.release(); }
-}
+    @Override
+    public void release() {
+      nodes.release();
+    }
+  }
 }

@@ -123,7 +123,10 @@ final class RadixSorter {
   }
 
   /** The rank of each row's string among the distinct strings. */
-  private long[] rank(Vector column) { Budget memory = query.budget(); Budget copy = memory.child(); Vector values = column.keys(copy);
+  private long[] rank(Vector column) {
+    Budget memory = query.budget();
+    Budget copy = memory.child();
+    Vector values = column.keys(copy);
     StringTable distinct = new StringTable(memory);
     memory.reserve(8L * size);
     long[] ranks = new long[size];
@@ -153,7 +156,8 @@ final class RadixSorter {
       ranks[i] = ranks[i] < 0 ? 0 : rank[(int) ranks[i]];
     }
     memory.release(8L * pool.size() + 8L * size);
-    distinct.release(); copy.releaseAll();
+    distinct.release();
+    copy.releaseAll();
     return ranks;
   }
 }

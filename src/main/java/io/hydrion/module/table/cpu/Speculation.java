@@ -1,20 +1,20 @@
 package io.hydrion.module.table.cpu;
 
-import io.hydrion.module.table.expression.Batch;
 import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.SqlState;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.encoding.OpenSegment;
+import io.hydrion.module.table.expression.Batch;
 import io.hydrion.module.table.expression.Evaluator;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Input;
-import java.util.List;
 import io.hydrion.module.table.plan.NarrowPlan;
-import org.jspecify.annotations.Nullable;
-import io.hydrion.module.table.encoding.OpenSegment;
 import io.hydrion.module.table.plan.Plan;
-import io.hydrion.module.table.data.Scratch;
-import io.hydrion.module.table.data.SqlState;
+import java.util.List;
 import java.util.function.Supplier;
-import io.hydrion.module.table.data.TableException;
-import io.hydrion.module.table.data.Vector;
+import org.jspecify.annotations.Nullable;
 
 /** Runs a plan's {@link NarrowPlan} in its place, and the plan itself only if that overflows. */
 public final class Speculation {
@@ -62,14 +62,19 @@ public final class Speculation {
     return new Result.Page(
         page.size(),
         columns.stream()
-            .map(e -> e instanceof Input input ? page.columns().get(input.column()) : compute(e, page, query))
+            .map(
+                e ->
+                    e instanceof Input input
+                        ? page.columns().get(input.column())
+                        : compute(e, page, query))
             .toList());
   }
 
   private static Vector compute(Expression e, Result.Page page, Query query) {
     Evaluator evaluator = Evaluator.of(e);
     ColumnBuilder values = new ColumnBuilder(e.type(), query.budget());
-    Scratch scratch = new Scratch(query.budget(), Math.min(Scratch.ROWS, page.size()), query::check);
+    Scratch scratch =
+        new Scratch(query.budget(), Math.min(Scratch.ROWS, page.size()), query::check);
     for (int from = 0; from < page.size(); from += Scratch.ROWS) {
       query.check();
       Scratch.Mark mark = scratch.mark();

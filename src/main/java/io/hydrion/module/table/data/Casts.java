@@ -1,9 +1,9 @@
 package io.hydrion.module.table.data;
 
-import java.math.BigDecimal;
-import java.math.MathContext;
 import io.hydrion.memory.Budget;
 import io.hydrion.util.Bytes;
+import java.math.BigDecimal;
+import java.math.MathContext;
 import java.util.Arrays;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -23,23 +23,31 @@ public final class Casts {
     if (from.equals(to) || from.kind() == Type.Kind.TEXT || to.kind() == Type.Kind.TEXT) {
       return true;
     }
-    return from.isTime() == to.isTime()
-        && from.isString() == to.isString();
+    return from.isTime() == to.isTime() && from.isString() == to.isString();
   }
 
   /** Whether every value of one type can be represented in the other. */
   public static boolean isLossless(Type from, Type to) {
-    if (from.equals(to) || (from.isExact() && to.equals(Type.NUMERIC))) { return true; }
-if (to.isFixedPoint()) { return from.isExact() && !from.isNumeric() && from.scale() == to.scale(); }
-return switch (from.kind()) { case BOOL -> to.isNumber() && to.precision() == 0; case I16 -> to.isInteger() || to.isFloat();
+    if (from.equals(to) || (from.isExact() && to.equals(Type.NUMERIC))) {
+      return true;
+    }
+    if (to.isFixedPoint()) {
+      return from.isExact() && !from.isNumeric() && from.scale() == to.scale();
+    }
+    return switch (from.kind()) {
+      case BOOL -> to.isNumber() && to.precision() == 0;
+      case I16 -> to.isInteger() || to.isFloat();
       case I32 -> to.kind() == Type.Kind.I64 || to.kind() == Type.Kind.F64;
       case F32 -> to.kind() == Type.Kind.F64;
       case DATE -> to.isTime();
       case TIMESTAMP, TIMESTAMPTZ -> to.isTime() && to.kind() != Type.Kind.DATE;
-      case DECIMAL, NUMERIC -> from.precision() > 0 && to.isDecimal() && to.scale() >= from.scale()
+      case DECIMAL, NUMERIC ->
+          from.precision() > 0
+              && to.isDecimal()
+              && to.scale() >= from.scale()
               && to.precision() - to.scale() >= from.precision() - from.scale();
       case TEXT -> to.kind() == Type.Kind.BYTES;
-      
+
       case I64, F64, BYTES -> false;
     };
   }
@@ -70,7 +78,9 @@ return switch (from.kind()) { case BOOL -> to.isNumber() && to.precision() == 0;
     long[] longs = to.storage() == Type.Storage.LONG ? scratch.longs() : null;
     double[] doubles = to.storage() == Type.Storage.DOUBLE ? scratch.doubles() : null;
     ColumnBuilder strings =
-        to.storage() == Type.Storage.BYTES ? new ColumnBuilder(to, to.isNumeric() ? scratch.texts() : Budget.NONE) : null;
+        to.storage() == Type.Storage.BYTES
+            ? new ColumnBuilder(to, to.isNumeric() ? scratch.texts() : Budget.NONE)
+            : null;
     for (int i = 0; i < n; i++) {
       if (!nulls[i]) {
         try {
@@ -97,12 +107,13 @@ return switch (from.kind()) { case BOOL -> to.isNumber() && to.precision() == 0;
   public static boolean isWidening(Type from, Type to) {
     return switch (from.kind()) {
       case BOOL -> to.isInteger();
-case I16, I32, I64, DECIMAL -> to.storage() == Type.Storage.LONG && isLossless(from, to) && from.scale() == to.scale();
-case F32 -> to.kind() == Type.Kind.F64;
-case TEXT -> to.kind() == Type.Kind.BYTES;
-case NUMERIC -> to.equals(Type.NUMERIC);
-case TIMESTAMP, TIMESTAMPTZ -> isLossless(from, to);
-case F64, DATE, BYTES -> false;
+      case I16, I32, I64, DECIMAL ->
+          to.storage() == Type.Storage.LONG && isLossless(from, to) && from.scale() == to.scale();
+      case F32 -> to.kind() == Type.Kind.F64;
+      case TEXT -> to.kind() == Type.Kind.BYTES;
+      case NUMERIC -> to.equals(Type.NUMERIC);
+      case TIMESTAMP, TIMESTAMPTZ -> isLossless(from, to);
+      case F64, DATE, BYTES -> false;
     };
   }
 
@@ -148,8 +159,9 @@ case F64, DATE, BYTES -> false;
     } else if (doubles != null) {
       doubles[row] = toDouble(from, row, to);
     } else if (strings != null && to.isNumeric() && !from.type().isString()) {
-strings.appendValue(toNumeric(from, row, to));
-} else if (strings != null) { byte[] text =
+      strings.appendValue(toNumeric(from, row, to));
+    } else if (strings != null) {
+      byte[] text =
           from.type().isFloat()
               ? Bytes.of(ValueText.formatSql(from.type(), from.doubles()[row]))
               : ValueText.format(from, row);
@@ -158,24 +170,29 @@ strings.appendValue(toNumeric(from, row, to));
   }
 
   /** A float becomes the shortest decimal that identifies it, unless the type declares a scale. */
-private static byte[] toNumeric(Vector from, int row, Type to) {
-Type type = from.type();
-if (type.isFloat()) {
-double value = from.doubles()[row];
-return Numerics.encode(to.precision() == 0 ? Numerics.ofDouble(value) : Numerics.fit(Decimals.ofFloat(value, type), to));
-}
-return to.precision() == 0 ? Numerics.encode(from.longs()[row], type.scale()) : Numerics.encode(Numerics.fit(Numerics.get(from, row), to));
-}
+  private static byte[] toNumeric(Vector from, int row, Type to) {
+    Type type = from.type();
+    if (type.isFloat()) {
+      double value = from.doubles()[row];
+      return Numerics.encode(
+          to.precision() == 0
+              ? Numerics.ofDouble(value)
+              : Numerics.fit(Decimals.ofFloat(value, type), to));
+    }
+    return to.precision() == 0
+        ? Numerics.encode(from.longs()[row], type.scale())
+        : Numerics.encode(Numerics.fit(Numerics.get(from, row), to));
+  }
 
-private static double toDouble(Vector from, int row, Type to) {
-if (from.type().isNumeric()) {
-Number number = Numerics.get(from, row);
-double value = to.kind() == Type.Kind.F32 ? number.floatValue() : number.doubleValue();
-if (number instanceof BigDecimal finite && Double.isInfinite(value)) {
-throw Decimals.tooLarge(finite.round(MathContext.DECIMAL32).toString(), to);
-}
-return value;
-}
+  private static double toDouble(Vector from, int row, Type to) {
+    if (from.type().isNumeric()) {
+      Number number = Numerics.get(from, row);
+      double value = to.kind() == Type.Kind.F32 ? number.floatValue() : number.doubleValue();
+      if (number instanceof BigDecimal finite && Double.isInfinite(value)) {
+        throw Decimals.tooLarge(finite.round(MathContext.DECIMAL32).toString(), to);
+      }
+      return value;
+    }
     double value =
         switch (from.type().storage()) {
           case LONG -> Decimals.toDouble(from.longs()[row], from.type().scale());
@@ -199,13 +216,13 @@ return value;
   }
 
   private static long toLong(Vector from, int row, Type to) {
-if (from.type().isNumeric()) {
-Number number = Numerics.get(from, row);
-if (to.kind() == Type.Kind.BOOL) {
-return number instanceof BigDecimal finite && finite.signum() == 0 ? 0 : 1;
-}
-return Decimals.of(number, to);
-}
+    if (from.type().isNumeric()) {
+      Number number = Numerics.get(from, row);
+      if (to.kind() == Type.Kind.BOOL) {
+        return number instanceof BigDecimal finite && finite.signum() == 0 ? 0 : 1;
+      }
+      return Decimals.of(number, to);
+    }
     return switch (from.type().storage()) {
       case LONG -> toLong(from.longs()[row], from.type(), to);
       case DOUBLE -> toLong(from.doubles()[row], from.type(), to);
@@ -221,9 +238,12 @@ return Decimals.of(number, to);
   public static long toLong(long value, Type from, Type to) {
     return switch (to.kind()) {
       case BOOL -> value == 0 ? 0 : 1;
-      case I16, I32, I64 -> { long whole =
+      case I16, I32, I64 -> {
+        long whole =
             from.scale() == 0 ? value : Decimals.divide(value, Decimals.power(from.scale()));
-        if (!to.holds(whole)) { throw Decimals.tooLarge(Long.toString(whole), to); }
+        if (!to.holds(whole)) {
+          throw Decimals.tooLarge(Long.toString(whole), to);
+        }
         yield whole;
       }
       case DECIMAL -> rescale(value, from, to);
@@ -236,7 +256,7 @@ return Decimals.of(number, to);
   private static long rescale(long value, Type from, Type to) {
     int more = to.scale() - from.scale();
     long factor = Decimals.power(Math.abs(more));
-    
+
     boolean fits = more < 0 || Math.multiplyHigh(value, factor) == (value * factor) >> 63;
     long scaled = more < 0 ? Decimals.divide(value, factor) : value * factor;
     if (!fits || !to.holds(scaled)) {
@@ -256,7 +276,8 @@ return Decimals.of(number, to);
     if (to.kind() == Type.Kind.DECIMAL) {
       return Decimals.of(Decimals.ofFloat(value, from), to);
     }
-    double whole = Math.rint(value); double limit = -(double) to.min();
+    double whole = Math.rint(value);
+    double limit = -(double) to.min();
     if (whole < -limit || whole >= limit) {
       throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("%s is out of range for %s", value, to);
     }

@@ -1,8 +1,8 @@
 package io.hydrion.module.table.data;
 
-import java.math.BigInteger;
 import io.hydrion.util.Bytes;
 import java.math.BigDecimal;
+import java.math.BigInteger;
 import java.math.MathContext;
 import java.math.RoundingMode;
 
@@ -46,10 +46,18 @@ public final class Decimals {
     return type.equals(Type.F32) ? 6 : 15;
   }
 
-  /** Returns the decimal that a float stands for. As in PostgreSQL, it keeps only its {@link #digits}. */
-public static Number ofFloat(double value, Type type) {
-return Double.isFinite(value) ? Numerics.checked(new BigDecimal(value).round(new MathContext(digits(type), RoundingMode.HALF_EVEN)).stripTrailingZeros()) : value;
-}
+  /**
+   * Returns the decimal that a float stands for. As in PostgreSQL, it keeps only its {@link
+   * #digits}.
+   */
+  public static Number ofFloat(double value, Type type) {
+    return Double.isFinite(value)
+        ? Numerics.checked(
+            new BigDecimal(value)
+                .round(new MathContext(digits(type), RoundingMode.HALF_EVEN))
+                .stripTrailingZeros())
+        : value;
+  }
 
   /**
    * Returns the double that is nearest to a short, plain number such as {@code -12.50}, several
@@ -84,31 +92,34 @@ return Double.isFinite(value) ? Numerics.checked(new BigDecimal(value).round(new
     return value >= -(1L << 53) && value <= 1L << 53;
   }
 
-  /** Returns a number as an integer or a DECIMAL stores it, rounded; fails if it is out of range. */
-public static long of(Number value, Type type) {
-if (value instanceof BigDecimal number) {
-BigInteger unscaled = round(number, type).unscaledValue();
-if (unscaled.bitLength() < Long.SIZE && type.holds(unscaled.longValue())) {
-return unscaled.longValue();
-}
-}
-throw tooLarge(Numerics.format(value), type);
-}
+  /**
+   * Returns a number as an integer or a DECIMAL stores it, rounded; fails if it is out of range.
+   */
+  public static long of(Number value, Type type) {
+    if (value instanceof BigDecimal number) {
+      BigInteger unscaled = round(number, type).unscaledValue();
+      if (unscaled.bitLength() < Long.SIZE && type.holds(unscaled.longValue())) {
+        return unscaled.longValue();
+      }
+    }
+    throw tooLarge(Numerics.format(value), type);
+  }
 
-/** Rounds a number to the scale of an exact type; fails if it then has too many digits. */
-static BigDecimal round(BigDecimal value, Type type) {
-// Check the number of integer digits first: 1e999999999 must not be expanded.
-long whole = Numerics.wholeDigits(value);
-if (value.signum() == 0 || whole < -type.scale()) {
-return BigDecimal.valueOf(0, type.scale());
-}
-int precision = type.isInteger() ? Type.MAX_PRECISION + 1 : type.precision();
-BigDecimal rounded = whole > precision ? null : value.setScale(type.scale(), RoundingMode.HALF_UP);
-if (rounded == null || rounded.precision() > precision) {
-throw tooLarge(value.round(MathContext.DECIMAL128).toString(), type);
-}
-return rounded;
-}
+  /** Rounds a number to the scale of an exact type; fails if it then has too many digits. */
+  static BigDecimal round(BigDecimal value, Type type) {
+    // Check the number of integer digits first: 1e999999999 must not be expanded.
+    long whole = Numerics.wholeDigits(value);
+    if (value.signum() == 0 || whole < -type.scale()) {
+      return BigDecimal.valueOf(0, type.scale());
+    }
+    int precision = type.isInteger() ? Type.MAX_PRECISION + 1 : type.precision();
+    BigDecimal rounded =
+        whole > precision ? null : value.setScale(type.scale(), RoundingMode.HALF_UP);
+    if (rounded == null || rounded.precision() > precision) {
+      throw tooLarge(value.round(MathContext.DECIMAL128).toString(), type);
+    }
+    return rounded;
+  }
 
   static TableException tooLarge(String value, Type type) {
     return SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("%s is out of range for %s", value, type);

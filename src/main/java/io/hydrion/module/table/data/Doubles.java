@@ -8,12 +8,12 @@ public final class Doubles {
   private Doubles() {}
 
   public static long order(double value) {
-return totalOrder(value + 0.0);
-}
+    return totalOrder(value + 0.0);
+  }
 
-/** Like {@link #order(double)}, but -0 is below 0, so that {@link #value} restores either. */
-public static long totalOrder(double value) {
-long bits = Double.doubleToLongBits(value);
+  /** Like {@link #order(double)}, but -0 is below 0, so that {@link #value} restores either. */
+  public static long totalOrder(double value) {
+    long bits = Double.doubleToLongBits(value);
     return bits ^ ((bits >> 63) >>> 1);
   }
 
@@ -23,16 +23,16 @@ long bits = Double.doubleToLongBits(value);
 
   /** An order-preserving long for each row of a vector whose values are longs or doubles. */
   public static long[] order(Vector values, Scratch scratch) {
-return order(values, 0.0, scratch);
-}
+    return order(values, 0.0, scratch);
+  }
 
-/** The same in {@link #totalOrder(double)}. */
-public static long[] totalOrder(Vector values, Scratch scratch) {
-return order(values, -0.0, scratch);
-}
+  /** The same in {@link #totalOrder(double)}. */
+  public static long[] totalOrder(Vector values, Scratch scratch) {
+    return order(values, -0.0, scratch);
+  }
 
-/** Adding 0 turns -0 into 0, and adding -0 changes nothing. */
-private static long[] order(Vector values, double zero, Scratch scratch) {
+  /** Adding 0 turns -0 into 0, and adding -0 changes nothing. */
+  private static long[] order(Vector values, double zero, Scratch scratch) {
     if (values.type().storage() == Type.Storage.LONG) {
       return values.longs();
     }
@@ -44,15 +44,15 @@ private static long[] order(Vector values, double zero, Scratch scratch) {
     return to;
   }
 
-/** Returns the result of an operation on two floats, unless it has overflowed. */
-public static double checked(double result, double x, double y) {
-if (Double.isInfinite(result) && Double.isFinite(x) && Double.isFinite(y)) {
-throw overflow();
-}
-return result;
-}
+  /** Returns the result of an operation on two floats, unless it has overflowed. */
+  public static double checked(double result, double x, double y) {
+    if (Double.isInfinite(result) && Double.isFinite(x) && Double.isFinite(y)) {
+      throw overflow();
+    }
+    return result;
+  }
 
-public static TableException overflow() {
-return SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("the result is out of range for F64");
-}
+  public static TableException overflow() {
+    return SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("the result is out of range for F64");
+  }
 }

@@ -2,13 +2,14 @@ package io.hydrion.module.table.data;
 
 import java.math.BigDecimal;
 import java.math.BigInteger;
-import java.util.function.IntFunction;
 import java.math.MathContext;
 import java.math.RoundingMode;
+import java.util.function.IntFunction;
 
 /**
  * The operations on finite NUMERIC values whose results are rounded. Each has the scale that
- * PostgreSQL 15 chooses: enough for about 16 significant digits, and no less than its operands have.
+ * PostgreSQL 15 chooses: enough for about 16 significant digits, and no less than its operands
+ * have.
  */
 public final class NumericMath {
   /** The significant digits that a rounded result is meant to have. */
@@ -37,7 +38,8 @@ public final class NumericMath {
   }
 
   private static long firstGroup(BigDecimal x) {
-    return Math.abs(x.scaleByPowerOfTen(-GROUP_DIGITS * weight(x)).setScale(0, RoundingMode.DOWN).longValue());
+    return Math.abs(
+        x.scaleByPowerOfTen(-GROUP_DIGITS * weight(x)).setScale(0, RoundingMode.DOWN).longValue());
   }
 
   public static BigDecimal divide(BigDecimal x, BigDecimal y) {
@@ -75,7 +77,9 @@ public final class NumericMath {
     }
     BigDecimal n = BigDecimal.valueOf(count);
     BigDecimal spread = n.multiply(squared).subtract(total.multiply(total));
-    return spread.signum() == 0 ? BigDecimal.ZERO : divide(spread, n.multiply(BigDecimal.valueOf(divisor)));
+    return spread.signum() == 0
+        ? BigDecimal.ZERO
+        : divide(spread, n.multiply(BigDecimal.valueOf(divisor)));
   }
 
   public static BigDecimal sqrt(BigDecimal x) {
@@ -91,7 +95,8 @@ public final class NumericMath {
 
   private static void checkDefined(boolean isDefined, String function, BigDecimal x) {
     if (!isDefined) {
-      throw TableException.value("%s is not defined for %s", function, x.round(MathContext.DECIMAL128));
+      throw TableException.value(
+          "%s is not defined for %s", function, x.round(MathContext.DECIMAL128));
     }
   }
 
@@ -115,7 +120,9 @@ public final class NumericMath {
         : result.apply((int) digits + scale + GUARD_DIGITS).setScale(scale, RoundingMode.HALF_UP);
   }
 
-  /** Halves the argument until the Taylor series converges quickly, and squares the sum as often. */
+  /**
+   * Halves the argument until the Taylor series converges quickly, and squares the sum as often.
+   */
   private static BigDecimal exp(BigDecimal x, int precision) {
     int halvings = Math.max(0, Math.getExponent(x.doubleValue()) + 8);
     MathContext context = new MathContext(precision + halvings);
@@ -146,7 +153,8 @@ public final class NumericMath {
   private static BigDecimal ln(BigDecimal x, int places) {
     MathContext context = new MathContext(places + GROUP_DIGITS);
     BigDecimal sum = BigDecimal.valueOf(roughLn(x));
-    BigDecimal rest = BigDecimal.ONE.subtract(x.multiply(exp(sum.negate(), context.getPrecision())), context);
+    BigDecimal rest =
+        BigDecimal.ONE.subtract(x.multiply(exp(sum.negate(), context.getPrecision())), context);
     BigDecimal power = rest;
     for (int n = 1; isSignificant(power, context); n++) {
       sum = sum.subtract(power.divide(BigDecimal.valueOf(n), context));
@@ -190,15 +198,23 @@ public final class NumericMath {
     BigInteger whole = exponent.toBigInteger();
     boolean isWhole = new BigDecimal(whole).compareTo(exponent) == 0;
     boolean isInt = isWhole && whole.bitLength() < Integer.SIZE;
-    checkDefined(base.signum() == 0 ? exponent.signum() >= 0 : base.signum() > 0 || isWhole, "POWER", base);
+    checkDefined(
+        base.signum() == 0 ? exponent.signum() >= 0 : base.signum() > 0 || isWhole, "POWER", base);
     if (base.signum() == 0) {
-      return BigDecimal.valueOf(1L - exponent.signum()).setScale(scaleFor(0, isInt ? base.scale() : 0));
+      return BigDecimal.valueOf(1L - exponent.signum())
+          .setScale(scaleFor(0, isInt ? base.scale() : 0));
     }
     BigDecimal size = base.abs();
     int extra = (int) Math.max(0, Numerics.wholeDigits(exponent));
-    BigDecimal roughLn = extra < SIGNIFICANT_DIGITS ? BigDecimal.valueOf(roughLn(size)) : ln(size, extra + GUARD_DIGITS);
+    BigDecimal roughLn =
+        extra < SIGNIFICANT_DIGITS
+            ? BigDecimal.valueOf(roughLn(size))
+            : ln(size, extra + GUARD_DIGITS);
     double digits = roughLn.multiply(exponent).doubleValue() / LN_10;
-    int scale = isInt ? scaleFor(0, base.scale()) : scaleFor((int) digits, Math.max(base.scale(), exponent.scale()));
+    int scale =
+        isInt
+            ? scaleFor(0, base.scale())
+            : scaleFor((int) digits, Math.max(base.scale(), exponent.scale()));
     BigDecimal result =
         ofMagnitude(
             digits,

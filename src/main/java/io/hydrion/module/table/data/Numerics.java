@@ -1,14 +1,14 @@
 package io.hydrion.module.table.data;
 
-import java.util.Arrays;
+import io.hydrion.util.Bytes;
 import java.math.BigDecimal;
 import java.math.BigInteger;
-import io.hydrion.util.Bytes;
 import java.math.RoundingMode;
+import java.util.Arrays;
 
 /**
- * The values of a NUMERIC, and their encoding as bytes. In Java, such a value is a {@link Number}: a
- * {@link BigDecimal} whose scale is not negative, or a Double that is NaN or infinite.
+ * The values of a NUMERIC, and their encoding as bytes. In Java, such a value is a {@link Number}:
+ * a {@link BigDecimal} whose scale is not negative, or a Double that is NaN or infinite.
  */
 public final class Numerics {
   /*
@@ -149,7 +149,8 @@ public final class Numerics {
   }
 
   private static BigInteger append(BigInteger high, long low, int lowDigits) {
-    return high.multiply(BigInteger.valueOf(Decimals.power(lowDigits))).add(BigInteger.valueOf(low));
+    return high.multiply(BigInteger.valueOf(Decimals.power(lowDigits)))
+        .add(BigInteger.valueOf(low));
   }
 
   private static int unsignedShort(byte[] a, int at, int flip) {
@@ -178,7 +179,9 @@ public final class Numerics {
 
   /** Rounds a value to the scale that a NUMERIC type declares, and checks its precision. */
   static Number fit(Number value, Type type) {
-    if (type.precision() == 0) { return value instanceof BigDecimal number ? checked(number) : value; } else if (value instanceof BigDecimal number) {
+    if (type.precision() == 0) {
+      return value instanceof BigDecimal number ? checked(number) : value;
+    } else if (value instanceof BigDecimal number) {
       return Decimals.round(number, type);
     } else if (Double.isNaN(value.doubleValue())) {
       return value;
@@ -192,10 +195,10 @@ public final class Numerics {
   }
 
   /** Reads a value. Space around it is ignored. */
-public static Number parse(String text) {
-byte[] bytes = Bytes.utf8(text);
-return parse(Type.NUMERIC, bytes, 0, bytes.length);
-}
+  public static Number parse(String text) {
+    byte[] bytes = Bytes.utf8(text);
+    return parse(Type.NUMERIC, bytes, 0, bytes.length);
+  }
 
   static Number parse(Type type, byte[] a, int off, int len) {
     ValueText.checkLength(type, a, off, len);
@@ -214,8 +217,10 @@ return parse(Type.NUMERIC, bytes, 0, bytes.length);
     return value instanceof BigDecimal number ? number.toPlainString() : value.toString();
   }
 
-/** Returns whether a value has no digits after the point, and fits into 64 bits. */
-public static boolean isLong(Number value) {
-return value instanceof BigDecimal number && number.scale() == 0 && number.unscaledValue().bitLength() < Long.SIZE;
-}
+  /** Returns whether a value has no digits after the point, and fits into 64 bits. */
+  public static boolean isLong(Number value) {
+    return value instanceof BigDecimal number
+        && number.scale() == 0
+        && number.unscaledValue().bitLength() < Long.SIZE;
+  }
 }

@@ -46,7 +46,8 @@ public enum PostgresType {
   public static PostgresType of(Type type) {
     return switch (type.kind()) {
       case BOOL -> BOOL;
-      case I16 -> INT2; case I32 -> INT4;
+      case I16 -> INT2;
+      case I32 -> INT4;
       case I64 -> INT8;
       case F32 -> FLOAT4;
       case F64 -> FLOAT8;
@@ -79,8 +80,7 @@ public enum PostgresType {
 
   /** Returns a column's {@code atttypmod}: the precision and scale of a decimal, or else -1. */
   public static int modifier(Type type) {
-    return type.precision() > 0 ? (type.precision() << 16 | type.scale()) + MODIFIER_OFFSET
-        : -1;
+    return type.precision() > 0 ? (type.precision() << 16 | type.scale()) + MODIFIER_OFFSET : -1;
   }
 
   public int oid() {

@@ -5,7 +5,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The type of a column or an expression. Precision and scale are those of a DECIMAL or of a NUMERIC that declares them, and 0 for others.
+ * The type of a column or an expression. Precision and scale are those of a DECIMAL or of a NUMERIC
+ * that declares them, and 0 for others.
  */
 public record Type(Kind kind, int precision, int scale) {
   /** The kind of a type; the id is what is written to disk. */
@@ -26,9 +27,12 @@ public record Type(Kind kind, int precision, int scale) {
     BYTES(10, Storage.BYTES),
     /** An instant, as microseconds since 1970-01-01 00:00:00 UTC. */
     TIMESTAMPTZ(11, Storage.LONG),
-    /** A decimal of any length, encoded by {@link Numerics}. Each value has its own scale, unless the type declares one. */
-NUMERIC(12, Storage.BYTES),
-I16(13, Storage.LONG);
+    /**
+     * A decimal of any length, encoded by {@link Numerics}. Each value has its own scale, unless
+     * the type declares one.
+     */
+    NUMERIC(12, Storage.BYTES),
+    I16(13, Storage.LONG);
 
     private final int id;
     private final Storage storage;
@@ -55,7 +59,7 @@ I16(13, Storage.LONG);
 
   public static final Type BOOL = new Type(Kind.BOOL, 0, 0);
   public static final Type I16 = new Type(Kind.I16, 0, 0);
-public static final Type I32 = new Type(Kind.I32, 0, 0);
+  public static final Type I32 = new Type(Kind.I32, 0, 0);
   public static final Type I64 = new Type(Kind.I64, 0, 0);
   public static final Type F32 = new Type(Kind.F32, 0, 0);
   public static final Type F64 = new Type(Kind.F64, 0, 0);
@@ -70,29 +74,34 @@ public static final Type I32 = new Type(Kind.I32, 0, 0);
       Pattern.compile("(?:DECIMAL|NUMERIC)\\s*\\(\\s*(\\d{1,9})\\s*(?:,\\s*(\\d{1,9})\\s*)?\\)");
 
   public Type {
-boolean isValid = switch (kind) {
-case DECIMAL -> precision >= 1 && precision <= MAX_PRECISION + 1;
-case NUMERIC -> precision == 0 || (precision > MAX_PRECISION && precision <= Numerics.DIGITS_MAX);
-default -> precision == 0;
-};
-if (!isValid || scale < 0 || scale > precision) {
-throw TableException.invalid("invalid type %s(%d,%d): a decimal has 1 to %d digits, and no more than those after the point", kind, precision, scale, Numerics.DIGITS_MAX);
-}
-}
+    boolean isValid =
+        switch (kind) {
+          case DECIMAL -> precision >= 1 && precision <= MAX_PRECISION + 1;
+          case NUMERIC ->
+              precision == 0 || (precision > MAX_PRECISION && precision <= Numerics.DIGITS_MAX);
+          default -> precision == 0;
+        };
+    if (!isValid || scale < 0 || scale > precision) {
+      throw TableException.invalid(
+          "invalid type %s(%d,%d): a decimal has 1 to %d digits, and no more than those after the"
+              + " point",
+          kind, precision, scale, Numerics.DIGITS_MAX);
+    }
+  }
 
-/** Returns a DECIMAL if its digits fit into 64 bits, and otherwise a NUMERIC. */
-public static Type decimal(int precision, int scale) {
-return new Type(precision > MAX_PRECISION ? Kind.NUMERIC : Kind.DECIMAL, precision, scale);
-}
+  /** Returns a DECIMAL if its digits fit into 64 bits, and otherwise a NUMERIC. */
+  public static Type decimal(int precision, int scale) {
+    return new Type(precision > MAX_PRECISION ? Kind.NUMERIC : Kind.DECIMAL, precision, scale);
+  }
 
-/** Returns the DECIMAL that takes all 64 bits. Only intermediate results have it. */
-public static Type fixedPoint(int scale) {
-return new Type(Kind.DECIMAL, MAX_PRECISION + 1, scale);
-}
+  /** Returns the DECIMAL that takes all 64 bits. Only intermediate results have it. */
+  public static Type fixedPoint(int scale) {
+    return new Type(Kind.DECIMAL, MAX_PRECISION + 1, scale);
+  }
 
-public boolean isFixedPoint() {
-return kind == Kind.DECIMAL && precision > MAX_PRECISION;
-}
+  public boolean isFixedPoint() {
+    return kind == Kind.DECIMAL && precision > MAX_PRECISION;
+  }
 
   /** Parses a case-insensitive type name: {@code i32}, {@code DECIMAL(12,2)}. */
   public static Type parse(String text) {
@@ -109,7 +118,8 @@ return kind == Kind.DECIMAL && precision > MAX_PRECISION;
       }
     }
     throw TableException.invalid(
-        "unknown type '%s': there are BOOL, I16, I32, I64, F32, F64, DECIMAL(p,s), NUMERIC, DATE," + " TIMESTAMP, TIMESTAMPTZ, TEXT, BYTES",
+        "unknown type '%s': there are BOOL, I16, I32, I64, F32, F64, DECIMAL(p,s), NUMERIC, DATE,"
+            + " TIMESTAMP, TIMESTAMPTZ, TEXT, BYTES",
         text);
   }
 
@@ -136,7 +146,8 @@ return kind == Kind.DECIMAL && precision > MAX_PRECISION;
   public long min() {
     return switch (kind) {
       case BOOL -> 0;
-      case I16 -> Short.MIN_VALUE; case I32 -> Integer.MIN_VALUE;
+      case I16 -> Short.MIN_VALUE;
+      case I32 -> Integer.MIN_VALUE;
       case DECIMAL -> isFixedPoint() ? Long.MIN_VALUE : 1 - Decimals.power(precision);
       case DATE -> Times.FIRST_DAY;
       case TIMESTAMP, TIMESTAMPTZ -> Times.FIRST_DAY * Times.DAY_MICROS;
@@ -148,7 +159,8 @@ return kind == Kind.DECIMAL && precision > MAX_PRECISION;
   public long max() {
     return switch (kind) {
       case BOOL -> 1;
-      case I16 -> Short.MAX_VALUE; case I32 -> Integer.MAX_VALUE;
+      case I16 -> Short.MAX_VALUE;
+      case I32 -> Integer.MAX_VALUE;
       case DECIMAL -> isFixedPoint() ? Long.MAX_VALUE : Decimals.power(precision) - 1;
       case DATE -> Times.LAST_DAY;
       case TIMESTAMP, TIMESTAMPTZ -> (Times.LAST_DAY + 1) * Times.DAY_MICROS - 1;
@@ -157,20 +169,28 @@ return kind == Kind.DECIMAL && precision > MAX_PRECISION;
   }
 
   public boolean isInteger() {
-    return kind == Kind.I16 || kind == Kind.I32 || kind == Kind.I64; }
+    return kind == Kind.I16 || kind == Kind.I32 || kind == Kind.I64;
+  }
 
-/** Whether this is a DECIMAL or a NUMERIC. */
-public boolean isDecimal() { return kind == Kind.DECIMAL || isNumeric(); }
+  /** Whether this is a DECIMAL or a NUMERIC. */
+  public boolean isDecimal() {
+    return kind == Kind.DECIMAL || isNumeric();
+  }
 
-/** Whether this is a NUMERIC, with or without a precision. */
-public boolean isNumeric() { return kind == Kind.NUMERIC; }
+  /** Whether this is a NUMERIC, with or without a precision. */
+  public boolean isNumeric() {
+    return kind == Kind.NUMERIC;
+  }
 
-/** Whether this is an integer or a decimal. */
-public boolean isExact() { return isInteger() || isDecimal(); }
+  /** Whether this is an integer or a decimal. */
+  public boolean isExact() {
+    return isInteger() || isDecimal();
+  }
 
-public boolean isString() { return kind == Kind.TEXT || kind == Kind.BYTES; }
+  public boolean isString() {
+    return kind == Kind.TEXT || kind == Kind.BYTES;
+  }
 
-  
   public boolean isFloat() {
     return kind.storage == Storage.DOUBLE;
   }

@@ -30,8 +30,12 @@ public final class ValueText {
     switch (to.type().storage()) {
       case LONG -> to.append(parseLong(to.type(), a, off, len));
       case DOUBLE -> to.append(parseDouble(to.type(), a, off, len));
-      case BYTES -> { if (to.type().isNumeric()) { to.appendValue(Numerics.encode(Numerics.parse(to.type(), a, off, len))); return; }
-if (to.type().kind() == Type.Kind.TEXT && !Utf8.isValid(a, off, len)) {
+      case BYTES -> {
+        if (to.type().isNumeric()) {
+          to.appendValue(Numerics.encode(Numerics.parse(to.type(), a, off, len)));
+          return;
+        }
+        if (to.type().kind() == Type.Kind.TEXT && !Utf8.isValid(a, off, len)) {
           throw TableException.value("a TEXT must be UTF-8; BYTES may hold anything");
         }
         to.append(a, off, len);
@@ -86,7 +90,9 @@ if (to.type().kind() == Type.Kind.TEXT && !Utf8.isValid(a, off, len)) {
         throw unreadable(a, off, len, type);
       }
     }
-    if (!type.holds(value)) { throw Decimals.tooLarge(Long.toString(value), type); }
+    if (!type.holds(value)) {
+      throw Decimals.tooLarge(Long.toString(value), type);
+    }
     return value;
   }
 
@@ -141,7 +147,9 @@ if (to.type().kind() == Type.Kind.TEXT && !Utf8.isValid(a, off, len)) {
 
   /** The text of a value that is not NULL; {@link #append} reads it back. */
   public static byte[] format(Vector values, int row) {
-if (values.type().isNumeric()) { return Bytes.of(Numerics.format(Numerics.get(values, row))); }
+    if (values.type().isNumeric()) {
+      return Bytes.of(Numerics.format(Numerics.get(values, row)));
+    }
     return values.type().storage() == Type.Storage.BYTES
         ? values.pool().get(values.entry(row))
         : Bytes.of(
@@ -157,13 +165,15 @@ if (values.type().isNumeric()) { return Bytes.of(Numerics.format(Numerics.get(va
 
   /**
    * Writes a float as PostgreSQL does: with the fewest digits that identify it, and with an
-   * exponent only if that is below -4 or exceeds the type's precision. 
+   * exponent only if that is below -4 or exceeds the type's precision.
    */
   public static String formatSql(Type type, double value) {
-    if (!Double.isFinite(value)) { return Double.toString(value); } else if (value == 0) { return 1 / value > 0 ? "0" : "-0";
+    if (!Double.isFinite(value)) {
+      return Double.toString(value);
+    } else if (value == 0) {
+      return 1 / value > 0 ? "0" : "-0";
     }
-    BigDecimal number =
-        new BigDecimal(format(type, value)).stripTrailingZeros();
+    BigDecimal number = new BigDecimal(format(type, value)).stripTrailingZeros();
     int exponent = number.precision() - number.scale() - 1;
     return exponent >= -4 && exponent < Decimals.digits(type)
         ? number.toPlainString()

@@ -56,40 +56,52 @@ public record Vector(
       case LONG -> Long.compare(longs[row], other.longs[otherRow]);
       case DOUBLE ->
           Long.compare(Doubles.order(doubles[row]), Doubles.order(other.doubles[otherRow]));
-      case BYTES -> Bytes.compare(pool.bytes(), pool.start(entry(row)), keyLength(row), other.pool.bytes(), other.pool.start(other.entry(otherRow)), other.keyLength(otherRow)); }; }
+      case BYTES ->
+          Bytes.compare(
+              pool.bytes(),
+              pool.start(entry(row)),
+              keyLength(row),
+              other.pool.bytes(),
+              other.pool.start(other.entry(otherRow)),
+              other.keyLength(otherRow));
+    };
+  }
 
-/** Hashes a row of a vector with a pool, so that equal values have equal hashes. */
-public long hash(int row, long seed) {
-return SeededHash.of(pool.bytes(), pool.start(entry(row)), keyLength(row), seed);
-}
+  /** Hashes a row of a vector with a pool, so that equal values have equal hashes. */
+  public long hash(int row, long seed) {
+    return SeededHash.of(pool.bytes(), pool.start(entry(row)), keyLength(row), seed);
+  }
 
-/** Returns how many of a row's bytes decide its order: all but the scale of a NUMERIC. */
-private int keyLength(int row) {
-return Math.max(0, pool.length(entry(row)) - (type.isNumeric() ? Numerics.SCALE_BYTES : 0));
-}
+  /** Returns how many of a row's bytes decide its order: all but the scale of a NUMERIC. */
+  private int keyLength(int row) {
+    return Math.max(0, pool.length(entry(row)) - (type.isNumeric() ? Numerics.SCALE_BYTES : 0));
+  }
 
-/** Returns a vector whose stored values are equal exactly where these values are, and have their order. Only a NUMERIC needs a copy for that. */
-public Vector keys(Budget memory) {
-if (!type.isNumeric()) {
-return this;
-}
-ColumnBuilder keys = new ColumnBuilder(Type.BYTES, memory);
-for (int row = 0; row < size; row++) {
-if (isNull(row)) {
-keys.appendNull();
-} else {
-keys.append(pool.bytes(), pool.start(entry(row)), keyLength(row));
-}
-}
-return keys.view();
-}
+  /**
+   * Returns a vector whose stored values are equal exactly where these values are, and have their
+   * order. Only a NUMERIC needs a copy for that.
+   */
+  public Vector keys(Budget memory) {
+    if (!type.isNumeric()) {
+      return this;
+    }
+    ColumnBuilder keys = new ColumnBuilder(Type.BYTES, memory);
+    for (int row = 0; row < size; row++) {
+      if (isNull(row)) {
+        keys.appendNull();
+      } else {
+        keys.append(pool.bytes(), pool.start(entry(row)), keyLength(row));
+      }
+    }
+    return keys.view();
+  }
 
-/** Creates a vector of one value, in the form that {@link #get} returns. */
-public static Vector of(Type type, @Nullable Object value) {
-ColumnBuilder one = new ColumnBuilder(type, Budget.NONE);
-one.appendValue(value);
-return one.view();
-}
+  /** Creates a vector of one value, in the form that {@link #get} returns. */
+  public static Vector of(Type type, @Nullable Object value) {
+    ColumnBuilder one = new ColumnBuilder(type, Budget.NONE);
+    one.appendValue(value);
+    return one.view();
+  }
 
   /** Reinterprets this vector as another type that has the same storage representation. */
   public Vector as(Type other) {

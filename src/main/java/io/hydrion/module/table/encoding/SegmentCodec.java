@@ -37,12 +37,12 @@ public final class SegmentCodec {
   private static final int NONE = 0;
 
   /** The flags in the first word of a segment. */
-private static final int HAS_NULLS = 1;
+  private static final int HAS_NULLS = 1;
 
-/** A NUMERIC segment without this flag is of table format 1, and holds doubles. */
-private static final int EXACT = 2;
+  /** A NUMERIC segment without this flag is of table format 1, and holds doubles. */
+  private static final int EXACT = 2;
 
-private SegmentCodec() {}
+  private SegmentCodec() {}
 
   /** Writes a segment, encoding it first if necessary. */
   public static void write(Segment segment, ByteWriter out) throws IOException {
@@ -144,7 +144,8 @@ private SegmentCodec() {}
     };
   }
 
-  private static void write(long[] nulls, boolean isNumeric, ByteWriter out) throws IOException { out.write((nulls.length == 0 ? 0 : HAS_NULLS) | (isNumeric ? EXACT : 0));
+  private static void write(long[] nulls, boolean isNumeric, ByteWriter out) throws IOException {
+    out.write((nulls.length == 0 ? 0 : HAS_NULLS) | (isNumeric ? EXACT : 0));
     out.write(nulls);
   }
 
@@ -198,30 +199,37 @@ private SegmentCodec() {}
    */
   public static Segment read(Type type, int size, ByteReader in) throws IOException {
     int flags = in.readInt(0, HAS_NULLS | (type.isNumeric() ? EXACT : 0));
-long[] nulls = (flags & HAS_NULLS) == 0 ? NullBits.NONE : in.longs((size + 63) / 64);
-if (!type.isNumeric()) {
-return read(type, size, nulls, in);
-}
-return (flags & EXACT) == 0 ? toNumerics(read(Type.F64, size, nulls, in), type) : checkNumerics(read(type, size, nulls, in), type);
-}
+    long[] nulls = (flags & HAS_NULLS) == 0 ? NullBits.NONE : in.longs((size + 63) / 64);
+    if (!type.isNumeric()) {
+      return read(type, size, nulls, in);
+    }
+    return (flags & EXACT) == 0
+        ? toNumerics(read(Type.F64, size, nulls, in), type)
+        : checkNumerics(read(type, size, nulls, in), type);
+  }
 
-private static Segment toNumerics(Segment doubles, Type type) {
-checkFormat(type.equals(Type.NUMERIC), "a decimal is stored as a double");
-ColumnBuilder numbers = new ColumnBuilder(type, Budget.NONE);
-for (int row = 0; row < doubles.size(); row++) {
-numbers.appendValue(doubles.get(row) instanceof Double value ? Numerics.encode(Numerics.ofDouble(value)) : null);
-}
-return Segment.encode(numbers.view());
-}
+  private static Segment toNumerics(Segment doubles, Type type) {
+    checkFormat(type.equals(Type.NUMERIC), "a decimal is stored as a double");
+    ColumnBuilder numbers = new ColumnBuilder(type, Budget.NONE);
+    for (int row = 0; row < doubles.size(); row++) {
+      numbers.appendValue(
+          doubles.get(row) instanceof Double value
+              ? Numerics.encode(Numerics.ofDouble(value))
+              : null);
+    }
+    return Segment.encode(numbers.view());
+  }
 
-private static Segment checkNumerics(Segment numbers, Type type) {
-for (int row = 0; row < numbers.size(); row++) {
-checkFormat(!(numbers.get(row) instanceof byte[] value) || Numerics.isValid(value, type), "a decimal is invalid");
-}
-return numbers;
-}
+  private static Segment checkNumerics(Segment numbers, Type type) {
+    for (int row = 0; row < numbers.size(); row++) {
+      checkFormat(
+          !(numbers.get(row) instanceof byte[] value) || Numerics.isValid(value, type),
+          "a decimal is invalid");
+    }
+    return numbers;
+  }
 
-private static Segment read(Type type, int size, long[] nulls, ByteReader in) throws IOException {
+  private static Segment read(Type type, int size, long[] nulls, ByteReader in) throws IOException {
     int encoding = in.readInt(NONE, INDEXED);
     return switch (type.storage()) {
       case LONG -> LongSegment.of(type, readLongs(encoding, size, in), nulls);

@@ -133,8 +133,9 @@ record StringSegment(
   @Override
   public boolean mayMatch(Comparison comparison, Object value) {
     Vector wanted = Vector.ofStrings(type, 1, StringPool.of((byte[]) value), null, null);
-Vector all = Vector.ofStrings(type, pool.size(), pool, null, null);
-return low >= 0 && comparison.mayHold(all.compare(low, wanted, 0), all.compare(high, wanted, 0));
+    Vector all = Vector.ofStrings(type, pool.size(), pool, null, null);
+    return low >= 0
+        && comparison.mayHold(all.compare(low, wanted, 0), all.compare(high, wanted, 0));
   }
 
   @Override

@@ -1,7 +1,6 @@
 package io.hydrion.module.table.expression;
 
 import io.hydrion.module.table.data.Doubles;
-import io.hydrion.module.table.data.Decimals;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -23,8 +22,6 @@ public final class Arithmetic extends Evaluator {
   /** The bit width below which a result is guaranteed to fit the result type. */
   private final int bits;
 
-  
-
   Arithmetic(Function function, Type type, Evaluator left, Evaluator right) {
     super(type);
     this.function = function;
@@ -41,7 +38,8 @@ public final class Arithmetic extends Evaluator {
     boolean[] nulls = eitherNull(a, b, batch.scratch());
     if (type().isFloat()) {
       double[] to = batch.scratch().doubles();
-      compute(a.doubles(), b.doubles(), nulls, n, to); checkOverflow(a.doubles(), b.doubles(), nulls, n, to);
+      compute(a.doubles(), b.doubles(), nulls, n, to);
+      checkOverflow(a.doubles(), b.doubles(), nulls, n, to);
       return Vector.ofDoubles(type(), n, to, nulls);
     }
     long[] to = batch.scratch().longs();
@@ -86,15 +84,16 @@ public final class Arithmetic extends Evaluator {
     }
   }
 
-  private static void checkOverflow(double[] a, double[] b, boolean @Nullable [] nulls, int n, double[] results) {
-for (int i = 0; i < n; i++) {
-if (Double.isInfinite(results[i]) && (nulls == null || !nulls[i])) {
-Doubles.checked(results[i], a[i], b[i]);
-}
-}
-}
+  private static void checkOverflow(
+      double[] a, double[] b, boolean @Nullable [] nulls, int n, double[] results) {
+    for (int i = 0; i < n; i++) {
+      if (Double.isInfinite(results[i]) && (nulls == null || !nulls[i])) {
+        Doubles.checked(results[i], a[i], b[i]);
+      }
+    }
+  }
 
-private void compute(long[] a, long[] b, boolean @Nullable [] nulls, int n, long[] to) {
+  private void compute(long[] a, long[] b, boolean @Nullable [] nulls, int n, long[] to) {
     int most = Math.max(bits(a, n), bits(b, n)) + 1;
     if (function == Function.MULTIPLY) {
       most = bits(a, n) + bits(b, n);

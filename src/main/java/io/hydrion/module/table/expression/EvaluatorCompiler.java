@@ -51,8 +51,10 @@ final class EvaluatorCompiler {
     if (compare.left().type().storage() != Type.Storage.BYTES) {
       return new NumberComparison(compare);
     }
-    if (compare.left().type().isNumeric()) { return new TextComparison(compare); }
-if (compare.right() instanceof Literal constant && constant.value() != null) {
+    if (compare.left().type().isNumeric()) {
+      return new TextComparison(compare);
+    }
+    if (compare.right() instanceof Literal constant && constant.value() != null) {
       return TextTest.comparison(
           compile(compare.left()), compare.comparison(), (byte[]) constant.value());
     }
@@ -64,13 +66,17 @@ if (compare.right() instanceof Literal constant && constant.value() != null) {
   }
 
   private static Evaluator call(Call call) {
-if (call.type().isNumeric() && call.function() != Function.TRY_CAST) { return new NumericCall(call); }
+    if (call.type().isNumeric() && call.function() != Function.TRY_CAST) {
+      return new NumericCall(call);
+    }
     List<Evaluator> arguments = call.arguments().stream().map(EvaluatorCompiler::compile).toList();
     return switch (call.function()) {
       case ADD, SUBTRACT, MULTIPLY, DIVIDE, CHECKED_DIVIDE, QUOTIENT, MODULO ->
           new Arithmetic(call.function(), call.type(), arguments.get(0), arguments.get(1));
-      case NEGATE, ABS, SIGN, FLOOR, CEIL, ROUND, ROUND_EVEN, SQRT, EXP, LN, LOG10, LOG, POWER -> new MathCall(call.function(), call.type(), arguments);
-case TRUNC, WITH_SCALE -> throw new IllegalArgumentException(call.function() + " needs a NUMERIC");
+      case NEGATE, ABS, SIGN, FLOOR, CEIL, ROUND, ROUND_EVEN, SQRT, EXP, LN, LOG10, LOG, POWER ->
+          new MathCall(call.function(), call.type(), arguments);
+      case TRUNC, WITH_SCALE ->
+          throw new IllegalArgumentException(call.function() + " needs a NUMERIC");
       case LOWER,
           UPPER,
           TRIM,

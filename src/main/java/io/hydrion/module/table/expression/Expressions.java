@@ -1,11 +1,11 @@
 package io.hydrion.module.table.expression;
 
-import io.hydrion.module.table.data.Numerics;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.Casts;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Comparison;
 import io.hydrion.module.table.data.Decimals;
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -62,7 +62,8 @@ public final class Expressions {
   }
 
   public static Literal literal(BigDecimal value) {
-    return new Literal(Type.NUMERIC, Numerics.encode(value)); }
+    return new Literal(Type.NUMERIC, Numerics.encode(value));
+  }
 
   /** Parses text into a constant of the given type. A null text gives NULL. */
   public static Literal literal(Type type, @Nullable String text) {
@@ -262,19 +263,26 @@ public final class Expressions {
     }
     if (value instanceof Literal constant) {
       return new Literal(
-          type, Casts.cast(vector(constant), type, Casts.OnError.FAIL, new Scratch(Budget.NONE, 1)).get(0)); }
-Expression exact = withoutCastToNumeric(value);
-return exact.type().equals(type) ? exact : new Cast(exact, type);
-}
+          type,
+          Casts.cast(vector(constant), type, Casts.OnError.FAIL, new Scratch(Budget.NONE, 1))
+              .get(0));
+    }
+    Expression exact = withoutCastToNumeric(value);
+    return exact.type().equals(type) ? exact : new Cast(exact, type);
+  }
 
-/** Returns the exact number that an expression only casts to NUMERIC, or else the expression. */
-public static Expression withoutCastToNumeric(Expression e) {
-return e instanceof Cast cast && cast.type().equals(Type.NUMERIC) && cast.value().type().isExact() ? cast.value() : e;
-}
+  /** Returns the exact number that an expression only casts to NUMERIC, or else the expression. */
+  public static Expression withoutCastToNumeric(Expression e) {
+    return e instanceof Cast cast
+            && cast.type().equals(Type.NUMERIC)
+            && cast.value().type().isExact()
+        ? cast.value()
+        : e;
+  }
 
-static Vector vector(Literal constant) {
-return Vector.of(constant.type(), constant.value());
-}
+  static Vector vector(Literal constant) {
+    return Vector.of(constant.type(), constant.value());
+  }
 
   /** A cast that is NULL for the values that the type can't hold. */
   public static Expression tryCast(Expression value, Type type) {
@@ -321,8 +329,11 @@ return Vector.of(constant.type(), constant.value());
   }
 
   private static Type commonNumber(Type a, Type b) {
-    if (a.isFloat() || b.isFloat()) { return Type.F64; }
-return a.isInteger() && b.isInteger() ? Type.I64 : Type.NUMERIC; }
+    if (a.isFloat() || b.isFloat()) {
+      return Type.F64;
+    }
+    return a.isInteger() && b.isInteger() ? Type.I64 : Type.NUMERIC;
+  }
 
   /** Whether a type has calendar fields. A TIMESTAMPTZ has none until it is given a zone. */
   private static boolean isTime(Type type) {
@@ -339,18 +350,31 @@ return a.isInteger() && b.isInteger() ? Type.I64 : Type.NUMERIC; }
       case ADD, SUBTRACT, MODULO -> sum(function, checked(function, a, 2));
       case MULTIPLY -> product(checked(function, a, 2));
       case DIVIDE, CHECKED_DIVIDE -> division(checked(function, a, 2));
-      case POWER, LOG -> inexact(function, checked(function, a, 2)); case QUOTIENT -> {
+      case POWER, LOG -> inexact(function, checked(function, a, 2));
+      case QUOTIENT -> {
         boolean whole = checked(function, a, 2).stream().allMatch(e -> e.type().isInteger());
         yield call(function, Type.I64, whole ? a : refuse(function, a));
       }
       case NEGATE, ABS, SIGN, FLOOR, CEIL -> {
-Type type = number(function, checked(function, a, 1).getFirst());
-boolean keepsType = type.isFloat() && (function == Function.NEGATE || function == Function.ABS);
-yield call(function, keepsType ? type : widened(type), type.isDecimal() ? casted(a, Type.NUMERIC) : a);
-}
-case ROUND -> a.size() != 1 ? round(function, a) : a.getFirst().type().isFloat() ? call(Function.ROUND_EVEN, a) : round(function, List.of(a.getFirst(), literal(0)));
-case TRUNC, WITH_SCALE -> checked(function, a, 2).getFirst().type().isDecimal() ? round(function, a) : call(function, Type.NUMERIC, refuse(function, a));
-case ROUND_EVEN -> inDoubles(function, checked(function, a, 1), Type.F64);
+        Type type = number(function, checked(function, a, 1).getFirst());
+        boolean keepsType =
+            type.isFloat() && (function == Function.NEGATE || function == Function.ABS);
+        yield call(
+            function,
+            keepsType ? type : widened(type),
+            type.isDecimal() ? casted(a, Type.NUMERIC) : a);
+      }
+      case ROUND ->
+          a.size() != 1
+              ? round(function, a)
+              : a.getFirst().type().isFloat()
+                  ? call(Function.ROUND_EVEN, a)
+                  : round(function, List.of(a.getFirst(), literal(0)));
+      case TRUNC, WITH_SCALE ->
+          checked(function, a, 2).getFirst().type().isDecimal()
+              ? round(function, a)
+              : call(function, Type.NUMERIC, refuse(function, a));
+      case ROUND_EVEN -> inDoubles(function, checked(function, a, 1), Type.F64);
       case SQRT, EXP, LN, LOG10 -> inexact(function, checked(function, a, 1));
       case TRIM, LTRIM, RTRIM ->
           call(
@@ -488,24 +512,29 @@ case ROUND_EVEN -> inDoubles(function, checked(function, a, 1), Type.F64);
   }
 
   /** Returns whether some numbers are exact, but not all of them integers. */
-private static boolean areDecimals(List<Expression> a) {
-return a.stream().allMatch(e -> e.type().isExact()) && a.stream().anyMatch(e -> e.type().isDecimal());
-}
+  private static boolean areDecimals(List<Expression> a) {
+    return a.stream().allMatch(e -> e.type().isExact())
+        && a.stream().anyMatch(e -> e.type().isDecimal());
+  }
 
-/** Builds a function whose result is rounded: as a NUMERIC for decimals, and otherwise as an F64. */
-private static Expression inexact(Function function, List<Expression> a) {
-Type type = areDecimals(a) ? Type.NUMERIC : Type.F64;
-return call(function, type, casted(a, type));
-}
+  /**
+   * Builds a function whose result is rounded: as a NUMERIC for decimals, and otherwise as an F64.
+   */
+  private static Expression inexact(Function function, List<Expression> a) {
+    Type type = areDecimals(a) ? Type.NUMERIC : Type.F64;
+    return call(function, type, casted(a, type));
+  }
 
-private static Type operatorType(List<Expression> a) {
-return a.stream().allMatch(e -> e.type().equals(Type.F32)) ? Type.F32 : Type.F64;
-}
+  private static Type operatorType(List<Expression> a) {
+    return a.stream().allMatch(e -> e.type().equals(Type.F32)) ? Type.F32 : Type.F64;
+  }
 
-private static Expression division(List<Expression> a) {
-if (areDecimals(a)) { return inexact(Function.DIVIDE, a); }
-List<Expression> operands = casted(a, Type.F64);
-Expression divisor = Rewriter.fold(operands.getLast());
+  private static Expression division(List<Expression> a) {
+    if (areDecimals(a)) {
+      return inexact(Function.DIVIDE, a);
+    }
+    List<Expression> operands = casted(a, Type.F64);
+    Expression divisor = Rewriter.fold(operands.getLast());
     boolean cannotFail =
         divisor instanceof Literal constant && constant.value() instanceof Double by && by != 0;
     return inDoubles(
@@ -520,7 +549,10 @@ Expression divisor = Rewriter.fold(operands.getLast());
     if (left.isFloat() || right.isFloat()) {
       return inDoubles(Function.MULTIPLY, a, operatorType(a));
     }
-    return areDecimals(a) ? call(Function.MULTIPLY, Type.NUMERIC, casted(a, Type.NUMERIC)) : call(Function.MULTIPLY, Type.I64, a); }
+    return areDecimals(a)
+        ? call(Function.MULTIPLY, Type.NUMERIC, casted(a, Type.NUMERIC))
+        : call(Function.MULTIPLY, Type.I64, a);
+  }
 
   private static Expression truncation(List<Expression> a) {
     Literal unit = literal(TimeTruncation.unit(a.getFirst()).name());
@@ -529,19 +561,24 @@ Expression divisor = Rewriter.fold(operands.getLast());
   }
 
   private static Expression round(Function function, List<Expression> a) {
-Type type = widened(number(function, checked(function, a, 2).getFirst()));
-if (type.isNumeric()) {
-return call(function, type, typed(function, a, type, Type.I64));
-}
-if (!(a.get(1) instanceof Literal digits) || !digits.type().isInteger() || !(digits.value() instanceof Long n) || n < -DIGITS || n > DIGITS) {
-throw TableException.invalid("ROUND needs a constant number of digits, %d to %d", -DIGITS, DIGITS);
-}
-return call(function, type, a);
-}
+    Type type = widened(number(function, checked(function, a, 2).getFirst()));
+    if (type.isNumeric()) {
+      return call(function, type, typed(function, a, type, Type.I64));
+    }
+    if (!(a.get(1) instanceof Literal digits)
+        || !digits.type().isInteger()
+        || !(digits.value() instanceof Long n)
+        || n < -DIGITS
+        || n > DIGITS) {
+      throw TableException.invalid(
+          "ROUND needs a constant number of digits, %d to %d", -DIGITS, DIGITS);
+    }
+    return call(function, type, a);
+  }
 
-private static Type widened(Type type) {
-return commonNumber(type, type);
-}
+  private static Type widened(Type type) {
+    return commonNumber(type, type);
+  }
 
   private static Type number(Function function, Expression argument) {
     if (!argument.type().isNumber()) {

@@ -1,29 +1,29 @@
 package io.hydrion.module.table.expression;
 
-import java.util.ArrayList;
-import java.math.BigDecimal;
-import java.math.BigInteger;
+import io.hydrion.module.table.data.Comparison;
+import io.hydrion.module.table.data.Decimals;
+import io.hydrion.module.table.data.Numerics;
+import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression.Branch;
 import io.hydrion.module.table.expression.Expression.Call;
 import io.hydrion.module.table.expression.Expression.Case;
 import io.hydrion.module.table.expression.Expression.Cast;
 import io.hydrion.module.table.expression.Expression.Compare;
-import io.hydrion.module.table.data.Comparison;
-import io.hydrion.module.table.data.Decimals;
 import io.hydrion.module.table.expression.Expression.In;
 import io.hydrion.module.table.expression.Expression.IsNull;
-import java.util.List;
 import io.hydrion.module.table.expression.Expression.Literal;
-import org.jspecify.annotations.Nullable;
-import io.hydrion.module.table.data.Numerics;
-import java.util.Objects;
+import java.math.BigDecimal;
+import java.math.BigInteger;
 import java.math.RoundingMode;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
 import java.util.stream.Stream;
-import io.hydrion.module.table.data.Type;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A NUMERIC expression that is computed in 64 bits. It has exactly the NUMERIC's values, or else it
- * fails as out of range (decision 254).
+ * fails as out of range (decision 256).
  *
  * @param value an integer or a DECIMAL
  * @param scale the scale that each value has as a NUMERIC. It is a constant unless a CASE or a
@@ -55,9 +55,12 @@ public record FixedPoint(Expression value, Expression scale) {
   }
 
   static @Nullable FixedPoint of(@Nullable BigDecimal number) {
-    return number == null || number.scale() > Type.MAX_PRECISION || number.unscaledValue().bitLength() >= Long.SIZE
+    return number == null
+            || number.scale() > Type.MAX_PRECISION
+            || number.unscaledValue().bitLength() >= Long.SIZE
         ? null
-        : new FixedPoint(new Literal(Type.fixedPoint(number.scale()), number.unscaledValue().longValue()));
+        : new FixedPoint(
+            new Literal(Type.fixedPoint(number.scale()), number.unscaledValue().longValue()));
   }
 
   /** Returns the forms of several expressions, or null unless each has one. */
@@ -78,7 +81,9 @@ public record FixedPoint(Expression value, Expression scale) {
 
   public Expression asNumeric() {
     Expression padded = new Cast(value, Type.NUMERIC);
-    return hasOneScale() ? padded : new Call(Function.WITH_SCALE, List.of(padded, scale), Type.NUMERIC);
+    return hasOneScale()
+        ? padded
+        : new Call(Function.WITH_SCALE, List.of(padded, scale), Type.NUMERIC);
   }
 
   /** Returns the number of digits that the value has after its point. */
@@ -97,7 +102,8 @@ public record FixedPoint(Expression value, Expression scale) {
   /** Whether some forms all have the same constant scale, unless they are NULL. */
   public static boolean haveOneScale(List<FixedPoint> all) {
     Expression scale = Expressions.literal(digits(all));
-    return all.stream().allMatch(one -> one.scale.equals(scale) || Expressions.isNullLiteral(one.value));
+    return all.stream()
+        .allMatch(one -> one.scale.equals(scale) || Expressions.isNullLiteral(one.value));
   }
 
   /** Returns the value with some digits after its point, which are at least its own. */
@@ -175,7 +181,9 @@ public record FixedPoint(Expression value, Expression scale) {
       case NEGATE, ABS -> new FixedPoint(raw(function, x.digits(), x.value), x.scale);
       case SIGN, FLOOR, CEIL -> new FixedPoint(raw(function, 0, x.value));
       case ROUND, TRUNC ->
-          last instanceof Literal digits && digits.value() instanceof Long n ? x.round(function, n) : null;
+          last instanceof Literal digits && digits.value() instanceof Long n
+              ? x.round(function, n)
+              : null;
       default -> null;
     };
   }
@@ -196,7 +204,7 @@ public record FixedPoint(Expression value, Expression scale) {
   }
 
   /** Returns the product, or null if it has too many digits after the point. */
-public @Nullable FixedPoint times(FixedPoint other) {
+  public @Nullable FixedPoint times(FixedPoint other) {
     int digits = digits() + other.digits();
     if (digits > Type.MAX_PRECISION) {
       return null;
@@ -248,7 +256,10 @@ public @Nullable FixedPoint times(FixedPoint other) {
     return new Compare(c.comparison(), left.at(digits), right.at(digits));
   }
 
-  /** Converts a constant to the value's type. Returns null if it does not fit, or must be rounded without a mode. */
+  /**
+   * Converts a constant to the value's type. Returns null if it does not fit, or must be rounded
+   * without a mode.
+   */
   private @Nullable Literal inOwnType(BigDecimal constant, @Nullable RoundingMode mode) {
     BigDecimal rounded = constant.setScale(digits(), mode == null ? RoundingMode.DOWN : mode);
     BigInteger unscaled = rounded.unscaledValue();

@@ -1,7 +1,9 @@
 package io.hydrion.module.table.expression;
 
 /**
- * The scalar functions. All but {@link #CONCAT} are NULL when an argument is. Integers are computed as I64, floating-point numbers as F64, and decimals as NUMERIC, unless {@link FixedPoint} has rewritten them; overflow and division by zero are errors.
+ * The scalar functions. All but {@link #CONCAT} are NULL when an argument is. Integers are computed
+ * as I64, floating-point numbers as F64, and decimals as NUMERIC, unless {@link FixedPoint} has
+ * rewritten them; overflow and division by zero are errors.
  */
 public enum Function {
   ADD,
@@ -22,22 +24,23 @@ public enum Function {
   FLOOR,
   CEIL,
   /**
-   * Rounds half away from zero, to a number of decimal places, which only for a NUMERIC need not be constant. A negative number rounds to
-   * tens, hundreds and so on.
+   * Rounds half away from zero, to a number of decimal places, which only for a NUMERIC need not be
+   * constant. A negative number rounds to tens, hundreds and so on.
    */
   ROUND,
   /** Rounds an F64 to a whole number, and halves to the even one. */
   ROUND_EVEN,
-/** Rounds a NUMERIC towards zero, to a number of decimal places. */
-TRUNC,
-/** Gives a NUMERIC a smaller scale, which drops only zeros. See {@link FixedPoint}. */
-WITH_SCALE,
-SQRT,
+  /** Rounds a NUMERIC towards zero, to a number of decimal places. */
+  TRUNC,
+  /** Gives a NUMERIC a smaller scale, which drops only zeros. See {@link FixedPoint}. */
+  WITH_SCALE,
+  SQRT,
   EXP,
   LN,
   LOG10,
-/** The logarithm of the second argument, to the base of the first. */
-LOG, POWER,
+  /** The logarithm of the second argument, to the base of the first. */
+  LOG,
+  POWER,
   LOWER,
   UPPER,
   /** Removes the given characters, by default spaces, from both ends of a string. */

@@ -31,8 +31,13 @@ final class InList extends Evaluator {
     Evaluator value = EvaluatorCompiler.compile(in.value());
     Evaluator test;
     if (in.value().type().isNumeric()) {
-test = TextTest.membership(keys(value), known.stream().map(o -> Vector.of(Type.NUMERIC, o).keys(Budget.NONE).pool().get(0)).toList());
-} else if (in.value().type().isString()) {
+      test =
+          TextTest.membership(
+              keys(value),
+              known.stream()
+                  .map(o -> Vector.of(Type.NUMERIC, o).keys(Budget.NONE).pool().get(0))
+                  .toList());
+    } else if (in.value().type().isString()) {
       test = TextTest.membership(value, known.stream().map(o -> (byte[]) o).toList());
     } else {
       long[] sorted = new long[known.size()];
@@ -53,15 +58,16 @@ test = TextTest.membership(keys(value), known.stream().map(o -> Vector.of(Type.N
   }
 
   private static Evaluator keys(Evaluator numbers) {
-return new Evaluator(Type.BYTES) {
-@Override
-public Vector evaluate(Batch batch) {
-return numbers.evaluate(batch).keys(batch.scratch().texts());
-}
-};
-}
+    return new Evaluator(Type.BYTES) {
+      @Override
+      public Vector evaluate(Batch batch) {
+        return numbers.evaluate(batch).keys(batch.scratch().texts());
+      }
+    };
+  }
 
-@Override public Vector evaluate(Batch batch) {
+  @Override
+  public Vector evaluate(Batch batch) {
     Vector values = value.evaluate(batch);
     long[] from = Doubles.order(values, batch.scratch());
     long[] to = batch.scratch().longs();

@@ -1,7 +1,7 @@
 package io.hydrion.module.table.expression;
 
-import io.hydrion.module.table.data.Doubles;
 import io.hydrion.module.table.data.Decimals;
+import io.hydrion.module.table.data.Doubles;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -31,7 +31,12 @@ final class MathCall extends Evaluator {
     if (a.type().isFloat()) {
       double[] to = batch.scratch().doubles();
       for (int i = 0; i < n; i++) {
-        to[i] = nulls != null && nulls[i] ? 0 : function == Function.ROUND ? round(a.doubles()[i], (int) b.longs()[i]) : compute(function, a.doubles()[i], b.doubles()[i]);
+        to[i] =
+            nulls != null && nulls[i]
+                ? 0
+                : function == Function.ROUND
+                    ? round(a.doubles()[i], (int) b.longs()[i])
+                    : compute(function, a.doubles()[i], b.doubles()[i]);
       }
       return Vector.ofDoubles(type(), n, to, nulls);
     }
@@ -43,30 +48,36 @@ final class MathCall extends Evaluator {
     return Vector.ofLongs(type(), n, to, nulls);
   }
 
-  static double compute(Function function, double value, double second) { double result = switch (function) {
-      case NEGATE -> -value;
-      case ABS -> Math.abs(value);
-      case SIGN -> value > 0 ? 1 : value < 0 ? -1 : 0;
-      case FLOOR -> Math.floor(value);
-      case CEIL -> Math.ceil(value);
-      
-      case ROUND_EVEN -> Math.rint(value);
-      case SQRT -> Math.sqrt(defined(function, value, value < 0));
-case EXP -> Math.exp(value);
-case LN -> Math.log(defined(function, value, value <= 0));
-case LOG10 -> Math.log10(defined(function, value, value <= 0));
-case LOG -> Arithmetic.divide(compute(Function.LOG10, second, 0), compute(Function.LOG10, value, 0));
-default -> power(value, second);
-};
-return Doubles.checked(result, value, second);
-}
+  static double compute(Function function, double value, double second) {
+    double result =
+        switch (function) {
+          case NEGATE -> -value;
+          case ABS -> Math.abs(value);
+          case SIGN -> value > 0 ? 1 : value < 0 ? -1 : 0;
+          case FLOOR -> Math.floor(value);
+          case CEIL -> Math.ceil(value);
 
-private static double power(double base, double exponent) {
-boolean isUndefined = (base == 0 && exponent < 0) || (base < 0 && Math.abs(exponent % 1) > 0);
-return base == 1 || (base == -1 && Double.isInfinite(exponent)) ? 1 : Math.pow(defined(Function.POWER, base, isUndefined), exponent);
-}
+          case ROUND_EVEN -> Math.rint(value);
+          case SQRT -> Math.sqrt(defined(function, value, value < 0));
+          case EXP -> Math.exp(value);
+          case LN -> Math.log(defined(function, value, value <= 0));
+          case LOG10 -> Math.log10(defined(function, value, value <= 0));
+          case LOG ->
+              Arithmetic.divide(
+                  compute(Function.LOG10, second, 0), compute(Function.LOG10, value, 0));
+          default -> power(value, second);
+        };
+    return Doubles.checked(result, value, second);
+  }
 
-private static double defined(Function function, double value, boolean isUndefined) {
+  private static double power(double base, double exponent) {
+    boolean isUndefined = (base == 0 && exponent < 0) || (base < 0 && Math.abs(exponent % 1) > 0);
+    return base == 1 || (base == -1 && Double.isInfinite(exponent))
+        ? 1
+        : Math.pow(defined(Function.POWER, base, isUndefined), exponent);
+  }
+
+  private static double defined(Function function, double value, boolean isUndefined) {
     if (isUndefined) {
       throw TableException.value(
           "%s is not defined for %s", function, ValueText.formatSql(Type.F64, value));

@@ -1,13 +1,13 @@
 package io.hydrion.module.table.expression;
 
-import java.math.BigDecimal;
-import io.hydrion.module.table.expression.Expression.Call;
 import io.hydrion.module.table.data.ColumnBuilder;
-import java.util.List;
 import io.hydrion.module.table.data.NumericMath;
 import io.hydrion.module.table.data.Numerics;
-import java.math.RoundingMode;
 import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.expression.Expression.Call;
+import java.math.BigDecimal;
+import java.math.RoundingMode;
+import java.util.List;
 
 /** Evaluates the operators and functions of NUMERIC values, a row at a time. */
 final class NumericCall extends Evaluator {
@@ -21,7 +21,10 @@ final class NumericCall extends Evaluator {
   NumericCall(Call call) {
     super(call.type());
     function = call.function();
-    arguments = call.arguments().stream().map(e -> Evaluator.of(Expressions.withoutCastToNumeric(e))).toList();
+    arguments =
+        call.arguments().stream()
+            .map(e -> Evaluator.of(Expressions.withoutCastToNumeric(e)))
+            .toList();
     stepsPerByte =
         switch (function) {
           case EXP, LN, LOG10, LOG, POWER -> SERIES_STEPS;
@@ -42,7 +45,9 @@ final class NumericCall extends Evaluator {
       Number y = values.length == 1 ? x : Numerics.get(values[1], row);
       byte[] result =
           Numerics.encode(
-              x instanceof BigDecimal a && y instanceof BigDecimal b ? compute(a, b) : notFinite(x, y));
+              x instanceof BigDecimal a && y instanceof BigDecimal b
+                  ? compute(a, b)
+                  : notFinite(x, y));
       batch.scratch().spend((long) stepsPerByte * result.length);
       to.append(result, 0, result.length);
     }
@@ -96,7 +101,8 @@ final class NumericCall extends Evaluator {
   /** Returns a double that is zero or infinite only if the number is. */
   private static double standIn(Number number) {
     return number instanceof BigDecimal finite
-        ? finite.signum() * Math.clamp(finite.abs().doubleValue(), Double.MIN_VALUE, Double.MAX_VALUE)
+        ? finite.signum()
+            * Math.clamp(finite.abs().doubleValue(), Double.MIN_VALUE, Double.MAX_VALUE)
         : number.doubleValue();
   }
 }

@@ -186,7 +186,10 @@ public final class Rewriter {
     try {
       Literal back = (Literal) Expressions.convert(constant, type);
       Literal again = (Literal) Expressions.convert(back, constant.type());
-return constant.value() == null || Expressions.vector(again).compare(0, Expressions.vector(constant), 0) == 0 ? back : null;
+      return constant.value() == null
+              || Expressions.vector(again).compare(0, Expressions.vector(constant), 0) == 0
+          ? back
+          : null;
     } catch (TableException outOfRange) {
       return null;
     }
@@ -196,6 +199,8 @@ return constant.value() == null || Expressions.vector(again).compare(0, Expressi
   private static boolean keepsOrder(Type from, Type to) {
     return !from.isString()
         && (Casts.isLossless(from, to)
-            || (to.kind() == Type.Kind.DECIMAL && from.storage() == Type.Storage.LONG && to.scale() >= from.scale()));
+            || (to.kind() == Type.Kind.DECIMAL
+                && from.storage() == Type.Storage.LONG
+                && to.scale() >= from.scale()));
   }
 }

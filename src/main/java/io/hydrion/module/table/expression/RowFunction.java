@@ -1,8 +1,8 @@
 package io.hydrion.module.table.expression;
 
-import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.Casts;
 import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
@@ -23,7 +23,10 @@ public record RowFunction(String name, Type type, List<Type> parameters, Kernel 
   /** The maximum length in bytes of a row function's string arguments and result. */
   static final int TEXT_MAX = 1 << 20;
 
-  /** The implementation of a row function. It returns a Boolean, a String, or a value in the form of {@link Vector#get}. */
+  /**
+   * The implementation of a row function. It returns a Boolean, a String, or a value in the form of
+   * {@link Vector#get}.
+   */
   public interface Kernel {
     @Nullable Object apply(Row arguments);
   }
@@ -59,9 +62,11 @@ public record RowFunction(String name, Type type, List<Type> parameters, Kernel 
     }
 
     /** Returns an argument of an exact type, as {@link Numerics} describes it. */
-public Number numeric(int i) { return Numerics.get(values[i], row); }
+    public Number numeric(int i) {
+      return Numerics.get(values[i], row);
+    }
 
-LocalDateTime time(int i) {
+    LocalDateTime time(int i) {
       return Times.dateTime(integer(i));
     }
 

@@ -8,8 +8,8 @@ import static io.hydrion.module.table.data.Type.I64;
 import static io.hydrion.module.table.data.Type.TEXT;
 import static io.hydrion.module.table.data.Type.TIMESTAMP;
 
-import io.hydrion.module.table.data.Doubles;
 import io.hydrion.module.table.data.DatePattern;
+import io.hydrion.module.table.data.Doubles;
 import io.hydrion.module.table.data.ParsedTime;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;

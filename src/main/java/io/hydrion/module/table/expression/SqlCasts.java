@@ -1,9 +1,9 @@
 package io.hydrion.module.table.expression;
 
-import io.hydrion.module.table.data.Numerics;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.Casts;
 import io.hydrion.module.table.data.Decimals;
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.TimeSettings;
@@ -40,11 +40,7 @@ public final class SqlCasts {
     } else if (from.equals(Type.BYTES)) {
       return rowByRow("CAST", value, to, a -> "\\x" + HexFormat.of().formatHex(a.bytes(0)));
     } else if (from.isFloat() && to.equals(Type.NUMERIC)) {
-      return rowByRow(
-          "CAST",
-          value,
-          to,
-          a -> Numerics.encode(Decimals.ofFloat(a.number(0), from)));
+      return rowByRow("CAST", value, to, a -> Numerics.encode(Decimals.ofFloat(a.number(0), from)));
     }
     return Expressions.cast(value, to);
   }
@@ -64,7 +60,9 @@ public final class SqlCasts {
             }
           });
     }
-    return value.type().isTime() || (value.type().isFloat() && to.equals(Type.NUMERIC)) ? cast(value, to, settings) : Expressions.tryCast(value, to);
+    return value.type().isTime() || (value.type().isFloat() && to.equals(Type.NUMERIC))
+        ? cast(value, to, settings)
+        : Expressions.tryCast(value, to);
   }
 
   private static long parse(byte[] text, Type type, TimeSettings settings) {

@@ -1,10 +1,10 @@
 package io.hydrion.module.table.expression;
 
 import io.hydrion.memory.Budget;
-import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.expression.RowFunction.Kernel;
 import io.hydrion.module.table.expression.RowFunction.Row;
 import io.hydrion.util.Bytes;

@@ -1,20 +1,20 @@
 package io.hydrion.module.table.format;
 
-import java.math.BigDecimal;
-import java.math.BigInteger;
-import io.hydrion.module.table.data.Numerics;
-import io.hydrion.module.table.data.SqlState;
-import io.hydrion.module.table.data.TableException;
 import com.google.flatbuffers.FlatBufferBuilder;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.cpu.Result;
+import io.hydrion.module.table.data.Numerics;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.StringPool;
+import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.plan.Field;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.math.BigDecimal;
+import java.math.BigInteger;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
@@ -46,53 +46,61 @@ public final class ArrowWriter {
   private static final int CONTINUATION = -1;
   private static final int ALIGNMENT = 8;
   private static final int BATCH_ROWS = 1 << 16;
-  
-/** The most digits of Arrow's decimals of 128 and of 256 bits. */
-private static final int NARROW_DIGITS = 38;
 
-private static final int WIDE_DIGITS = 76;
+  /** The most digits of Arrow's decimals of 128 and of 256 bits. */
+  private static final int NARROW_DIGITS = 38;
 
+  private static final int WIDE_DIGITS = 76;
 
   private final OutputStream out;
 
   /** The type in which each column is written. A decimal has a precision and a scale. */
-private final List<Type> types = new ArrayList<>();
+  private final List<Type> types = new ArrayList<>();
 
-private ArrowWriter(Result result, OutputStream out) { this.out = out;
-for (Field field : result.fields()) {
-Type type = field.type();
-boolean needsDigits = type.isNumeric() && (type.precision() == 0 || type.precision() > WIDE_DIGITS);
-types.add(needsDigits ? fittingDecimal(result, types.size()) : type);
-}
-}
+  private ArrowWriter(Result result, OutputStream out) {
+    this.out = out;
+    for (Field field : result.fields()) {
+      Type type = field.type();
+      boolean needsDigits =
+          type.isNumeric() && (type.precision() == 0 || type.precision() > WIDE_DIGITS);
+      types.add(needsDigits ? fittingDecimal(result, types.size()) : type);
+    }
+  }
 
-/** Returns a decimal type that holds all values of a NUMERIC column. */
-private static Type fittingDecimal(Result result, int column) {
-long whole = 0;
-int scale = 0;
-for (Result.Page page : result.pages()) {
-Vector values = page.columns().get(column);
-for (int row = 0; row < page.size(); row++) {
-if (!values.isNull(row)) {
-BigDecimal number = finite(values, row);
-whole = Math.max(whole, Numerics.wholeDigits(number));
-scale = Math.max(scale, number.scale());
-}
-}
-}
-if (whole + scale > WIDE_DIGITS) {
-throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("column '%s' needs more than Arrow's %d digits: round it, or cast it to DOUBLE or TEXT", result.fields().get(column).name(), WIDE_DIGITS);
-}
-return Type.decimal(whole + scale > NARROW_DIGITS ? WIDE_DIGITS : NARROW_DIGITS, scale);
-}
+  /** Returns a decimal type that holds all values of a NUMERIC column. */
+  private static Type fittingDecimal(Result result, int column) {
+    long whole = 0;
+    int scale = 0;
+    for (Result.Page page : result.pages()) {
+      Vector values = page.columns().get(column);
+      for (int row = 0; row < page.size(); row++) {
+        if (!values.isNull(row)) {
+          BigDecimal number = finite(values, row);
+          whole = Math.max(whole, Numerics.wholeDigits(number));
+          scale = Math.max(scale, number.scale());
+        }
+      }
+    }
+    if (whole + scale > WIDE_DIGITS) {
+      throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error(
+          "column '%s' needs more than Arrow's %d digits: round it, or cast it to DOUBLE or TEXT",
+          result.fields().get(column).name(), WIDE_DIGITS);
+    }
+    return Type.decimal(whole + scale > NARROW_DIGITS ? WIDE_DIGITS : NARROW_DIGITS, scale);
+  }
 
-private static BigDecimal finite(Vector values, int row) {
-Number value = Numerics.get(values, row);
-if (value instanceof BigDecimal number) { return number; }
-throw TableException.value("Arrow's decimals have no %s: cast the column to DOUBLE or TEXT", value);
-}
+  private static BigDecimal finite(Vector values, int row) {
+    Number value = Numerics.get(values, row);
+    if (value instanceof BigDecimal number) {
+      return number;
+    }
+    throw TableException.value(
+        "Arrow's decimals have no %s: cast the column to DOUBLE or TEXT", value);
+  }
 
-private static int decimalBytes(Type type) { return type.precision() > NARROW_DIGITS ? 32 : 16; }
+  private static int decimalBytes(Type type) {
+    return type.precision() > NARROW_DIGITS ? 32 : 16;
+  }
 
   public static void write(Result result, OutputStream out) throws IOException {
     ArrowWriter writer = new ArrowWriter(result, out);
@@ -158,11 +166,14 @@ private static int decimalBytes(Type type) { return type.precision() > NARROW_DI
         Bool.startBool(builder);
         yield Bool.endBool(builder);
       }
-      case I16 -> Int.createInt(builder, Short.SIZE, true); case I32 -> Int.createInt(builder, Integer.SIZE, true);
+      case I16 -> Int.createInt(builder, Short.SIZE, true);
+      case I32 -> Int.createInt(builder, Integer.SIZE, true);
       case I64 -> Int.createInt(builder, Long.SIZE, true);
       case F32 -> FloatingPoint.createFloatingPoint(builder, Precision.SINGLE);
       case F64 -> FloatingPoint.createFloatingPoint(builder, Precision.DOUBLE);
-      case DECIMAL, NUMERIC -> Decimal.createDecimal(builder, type.precision(), type.scale(), Byte.SIZE * decimalBytes(type));
+      case DECIMAL, NUMERIC ->
+          Decimal.createDecimal(
+              builder, type.precision(), type.scale(), Byte.SIZE * decimalBytes(type));
       case DATE -> Date.createDate(builder, DateUnit.DAY);
       case TIMESTAMP -> Timestamp.createTimestamp(builder, TimeUnit.MICROSECOND, 0);
       case TIMESTAMPTZ ->
@@ -238,11 +249,13 @@ private static int decimalBytes(Type type) { return type.precision() > NARROW_DI
     return nulls;
   }
 
-  private static void addValues(Vector column, Type type, int from, int n, List<ByteBuffer> buffers) {
+  private static void addValues(
+      Vector column, Type type, int from, int n, List<ByteBuffer> buffers) {
     ByteBuffer to =
         switch (type.kind()) {
           case BOOL -> allocate((n + 7) / 8);
-          case I16 -> allocate(2L * n); case I32, F32, DATE -> allocate(4L * n);
+          case I16 -> allocate(2L * n);
+          case I32, F32, DATE -> allocate(4L * n);
           case I64, F64, TIMESTAMP, TIMESTAMPTZ -> allocate(8L * n);
           case DECIMAL, NUMERIC -> allocate((long) decimalBytes(type) * n);
           case TEXT, BYTES -> allocate(4L * (n + 1));
@@ -255,7 +268,8 @@ private static int decimalBytes(Type type) { return type.precision() > NARROW_DI
     for (int i = 0; i < n; i++) {
       switch (type.kind()) {
         case BOOL -> to.put(i / 8, (byte) (to.get(i / 8) | column.longs()[from + i] << i % 8));
-        case I16 -> to.putShort((short) column.longs()[from + i]); case I32, DATE -> to.putInt((int) column.longs()[from + i]);
+        case I16 -> to.putShort((short) column.longs()[from + i]);
+        case I32, DATE -> to.putInt((int) column.longs()[from + i]);
         case I64, TIMESTAMP, TIMESTAMPTZ -> to.putLong(column.longs()[from + i]);
         case DECIMAL -> {
           long value = column.longs()[from + i];
@@ -263,10 +277,15 @@ private static int decimalBytes(Type type) { return type.precision() > NARROW_DI
         }
         case F32 -> to.putFloat((float) column.doubles()[from + i]);
         case F64 -> to.putDouble(column.doubles()[from + i]);
-case NUMERIC -> {
-BigInteger unscaled = column.isNull(from + i) ? BigInteger.ZERO : finite(column, from + i).setScale(type.scale()).unscaledValue();
-for (int bit = 0; bit < Byte.SIZE * decimalBytes(type); bit += Long.SIZE) { to.putLong(unscaled.shiftRight(bit).longValue()); }
-}
+        case NUMERIC -> {
+          BigInteger unscaled =
+              column.isNull(from + i)
+                  ? BigInteger.ZERO
+                  : finite(column, from + i).setScale(type.scale()).unscaledValue();
+          for (int bit = 0; bit < Byte.SIZE * decimalBytes(type); bit += Long.SIZE) {
+            to.putLong(unscaled.shiftRight(bit).longValue());
+          }
+        }
         case TEXT, BYTES -> throw new IllegalStateException();
       }
     }

@@ -10,7 +10,6 @@ import io.hydrion.module.table.data.DatePattern;
 import io.hydrion.module.table.data.ParsedTime;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
-import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Utf8;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.util.Bytes;

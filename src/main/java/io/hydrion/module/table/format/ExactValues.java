@@ -39,7 +39,9 @@ final class ExactValues {
   private static boolean keepsDigits(Value value, Type type) {
     boolean isSingle = type.kind() == Type.Kind.F32;
     try {
-      if (type.equals(Type.NUMERIC) || (type.isNumeric() && ColumnProfile.isNotFinite(value))) { return true; } else if (!type.isFloat()) {
+      if (type.equals(Type.NUMERIC) || (type.isNumeric() && ColumnProfile.isNotFinite(value))) {
+        return true;
+      } else if (!type.isFloat()) {
         return new BigDecimal(value.text()).stripTrailingZeros().scale() <= type.scale();
       } else if (isShort(value, Decimals.digits(type)) || ColumnProfile.isNotFinite(value)) {
         return true;

@@ -1,13 +1,12 @@
 package io.hydrion.module.table.format;
 
-import java.util.Arrays;
-import io.hydrion.module.table.data.Numerics;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.cpu.Result;
 import io.hydrion.module.table.data.Decimals;
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.StringPool;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.TimeZones;
@@ -20,6 +19,7 @@ import java.math.BigDecimal;
 import java.nio.ByteBuffer;
 import java.time.LocalDate;
 import java.time.ZoneId;
+import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 
@@ -38,11 +38,11 @@ public final class PostgresWriter implements AutoCloseable {
 
   public static final int NUMERIC_NEGATIVE = 0x4000;
 
-/** The sign fields of the values that are not finite. */
-public static final int NUMERIC_NAN = 0xc000;
+  /** The sign fields of the values that are not finite. */
+  public static final int NUMERIC_NAN = 0xc000;
 
-public static final int NUMERIC_INFINITY = 0xd000;
-public static final int NUMERIC_MINUS_INFINITY = 0xf000;
+  public static final int NUMERIC_INFINITY = 0xd000;
+  public static final int NUMERIC_MINUS_INFINITY = 0xf000;
 
   /** The most bytes that a value other than a string or a NUMERIC takes, with its length. */
   private static final int VALUE_BYTES_MAX = 48;
@@ -158,7 +158,8 @@ public static final int NUMERIC_MINUS_INFINITY = 0xf000;
   private void writeBinary(Vector column, int row) {
     switch (column.type().kind()) {
       case BOOL -> out.put((byte) column.longs()[row]);
-      case I16 -> out.putShort((short) column.longs()[row]); case I32 -> out.putInt((int) column.longs()[row]);
+      case I16 -> out.putShort((short) column.longs()[row]);
+      case I32 -> out.putInt((int) column.longs()[row]);
       case I64 -> out.putLong(column.longs()[row]);
       case F32 -> out.putFloat((float) column.doubles()[row]);
       case F64 -> out.putDouble(column.doubles()[row]);
@@ -200,11 +201,15 @@ public static final int NUMERIC_MINUS_INFINITY = 0xf000;
       digits[count++] = (short) (rest % NUMERIC_BASE);
     }
     putNumeric(out, digits, count, unscaled < 0, scale);
-}
+  }
 
-/** Writes digits that are aligned with the point, and are given from the lowest to the highest. */
-private static void putNumeric(ByteBuffer out, short[] digits, int count, boolean isNegative, int scale) {
-int zeros = 0; while (zeros < count && digits[zeros] == 0) {
+  /**
+   * Writes digits that are aligned with the point, and are given from the lowest to the highest.
+   */
+  private static void putNumeric(
+      ByteBuffer out, short[] digits, int count, boolean isNegative, int scale) {
+    int zeros = 0;
+    while (zeros < count && digits[zeros] == 0) {
       zeros++;
     }
     out.putShort((short) (count - zeros));
@@ -216,21 +221,24 @@ int zeros = 0; while (zeros < count && digits[zeros] == 0) {
   }
 
   /** Returns a NUMERIC in the binary format. */
-public static byte[] binary(Number value) {
-if (!(value instanceof BigDecimal number)) {
-double special = value.doubleValue();
-int sign = Double.isNaN(special) ? NUMERIC_NAN : special > 0 ? NUMERIC_INFINITY : NUMERIC_MINUS_INFINITY;
-return ByteBuffer.allocate(Long.BYTES).putInt(0).putShort((short) sign).array();
-}
-String text = number.unscaledValue().abs() + "0".repeat(-number.scale() & 3);
-short[] digits = new short[(text.length() + 3) / 4];
-for (int i = 0, end = text.length(); end > 0; i++, end -= 4) {
-digits[i] = (short) Integer.parseInt(text, Math.max(0, end - 4), end, 10);
-}
-ByteBuffer bytes = ByteBuffer.allocate(Long.BYTES + Short.BYTES * digits.length);
-putNumeric(bytes, digits, digits.length, number.signum() < 0, number.scale());
-return Arrays.copyOf(bytes.array(), bytes.position());
-}
+  public static byte[] binary(Number value) {
+    if (!(value instanceof BigDecimal number)) {
+      double special = value.doubleValue();
+      int sign =
+          Double.isNaN(special)
+              ? NUMERIC_NAN
+              : special > 0 ? NUMERIC_INFINITY : NUMERIC_MINUS_INFINITY;
+      return ByteBuffer.allocate(Long.BYTES).putInt(0).putShort((short) sign).array();
+    }
+    String text = number.unscaledValue().abs() + "0".repeat(-number.scale() & 3);
+    short[] digits = new short[(text.length() + 3) / 4];
+    for (int i = 0, end = text.length(); end > 0; i++, end -= 4) {
+      digits[i] = (short) Integer.parseInt(text, Math.max(0, end - 4), end, 10);
+    }
+    ByteBuffer bytes = ByteBuffer.allocate(Long.BYTES + Short.BYTES * digits.length);
+    putNumeric(bytes, digits, digits.length, number.signum() < 0, number.scale());
+    return Arrays.copyOf(bytes.array(), bytes.position());
+  }
 
   // ---- text values
 
@@ -238,7 +246,8 @@ return Arrays.copyOf(bytes.array(), bytes.position());
     switch (column.type().kind()) {
       case BOOL -> put(column.longs()[row] == 0 ? 'f' : 't');
       case I16, I32, I64 -> writeInteger(column.longs()[row]);
-      case F32, F64 -> writeFloat(column.type(), column.doubles()[row]); case NUMERIC -> writeString(StringPool.of(ValueText.format(column, row)), 0);
+      case F32, F64 -> writeFloat(column.type(), column.doubles()[row]);
+      case NUMERIC -> writeString(StringPool.of(ValueText.format(column, row)), 0);
       case DECIMAL -> writeDecimal(column.longs()[row], column.type().scale());
       case DATE -> writeDate(column.longs()[row]);
       case TIMESTAMP -> writeTimestamp(column.longs()[row]);

@@ -3,7 +3,6 @@ package io.hydrion.module.table.format;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.Heap;
 import io.hydrion.module.table.Column;
-import io.hydrion.module.table.Column;
 import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
@@ -58,15 +57,13 @@ public final class TableLog {
   /** The format of a part that deletes and inserts rows. Its version stays below 256. */
   public static final FormatVersion ROWS_FORMAT = new FormatVersion("table rows", 2);
 
-  
-
   private static final int MAGIC = 0x4c_59_48;
   private static final int MAGIC_BITS = 24;
 
   /** The first word of each kind of part, in version 1. */
-static final int DEFINITION = (1 << MAGIC_BITS) | MAGIC;
+  static final int DEFINITION = (1 << MAGIC_BITS) | MAGIC;
 
-private static final int ROWS = 1;
+  private static final int ROWS = 1;
 
   private static final int BUFFER = 1024;
 
@@ -150,17 +147,25 @@ private static final int ROWS = 1;
     return bytes.toByteArray();
   }
 
-  /** Returns the lowest version of both formats that has a schema's types, so that older replicas can follow as long as possible. Version 2 adds I16, and makes NUMERIC exact. */
-private static int version(Schema schema) {
-for (Column column : schema.columns()) {
-if (isOfVersion2(column.type()) || column.retyped().stream().anyMatch(old -> isOfVersion2(old.type()))) { return 2; }
-}
-return 1;
-}
+  /**
+   * Returns the lowest version of both formats that has a schema's types, so that older replicas
+   * can follow as long as possible. Version 2 adds I16, and makes NUMERIC exact.
+   */
+  private static int version(Schema schema) {
+    for (Column column : schema.columns()) {
+      if (isOfVersion2(column.type())
+          || column.retyped().stream().anyMatch(old -> isOfVersion2(old.type()))) {
+        return 2;
+      }
+    }
+    return 1;
+  }
 
-private static boolean isOfVersion2(Type type) { return type.isNumeric() || type.equals(Type.I16); }
+  private static boolean isOfVersion2(Type type) {
+    return type.isNumeric() || type.equals(Type.I16);
+  }
 
-/** Encodes a change record that redefines a table's columns. */
+  /** Encodes a change record that redefines a table's columns. */
   public static byte[] definition(Definition definition) {
     return part(
         out -> {
@@ -227,9 +232,10 @@ private static boolean isOfVersion2(Type type) { return type.isNumeric() || type
     private final PartBuffer bytes = new PartBuffer();
     private final ByteWriter out = new ByteWriter(bytes);
     private int length = 3 * Integer.BYTES;
-    private long rows; private int version = ROWS;
+    private long rows;
+    private int version = ROWS;
 
-/** Creates an empty insertion, subject to the query's time and memory limits. */
+    /** Creates an empty insertion, subject to the query's time and memory limits. */
     public Insertion(Query query) {
       this.query = query;
     }
@@ -248,7 +254,8 @@ private static boolean isOfVersion2(Type type) { return type.isNumeric() || type
      */
     public void add(Rows group) {
       query.check();
-      group.check(); version = version(group.schema());
+      group.check();
+      version = version(group.schema());
       bytes.reset();
       try {
         writeGroup(group, 0, out);
@@ -381,11 +388,19 @@ private static boolean isOfVersion2(Type type) { return type.isNumeric() || type
 
   // ---- reading
 
-  /** Reads the first word of a part, and returns it as in version 1. Refuses a version that only a later build knows. */
+  /**
+   * Reads the first word of a part, and returns it as in version 1. Refuses a version that only a
+   * later build knows.
+   */
   private static int readKind(ByteReader in) throws IOException {
     int kind = in.readInt();
     if ((kind & ((1 << MAGIC_BITS) - 1)) == MAGIC) {
-      FORMAT.check(kind >>> MAGIC_BITS); return kind == MAGIC ? kind : DEFINITION; } else if ((kind >>> Byte.SIZE) == 0) { ROWS_FORMAT.check(kind); return Math.min(kind, ROWS); }
+      FORMAT.check(kind >>> MAGIC_BITS);
+      return kind == MAGIC ? kind : DEFINITION;
+    } else if ((kind >>> Byte.SIZE) == 0) {
+      ROWS_FORMAT.check(kind);
+      return Math.min(kind, ROWS);
+    }
     return kind;
   }
 

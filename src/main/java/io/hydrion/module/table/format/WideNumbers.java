@@ -28,10 +28,10 @@ record WideNumbers(int scale, boolean isUnsigned) {
   private static final int SCALE_MAX = 76;
 
   /** The least precision of a NUMERIC column, which is that of a 128-bit decimal. */
-private static final int PRECISION_MIN = 38;
+  private static final int PRECISION_MIN = 38;
 
-/**
-* Returns the descriptor for an imported decimal type that is too wide for the table's DECIMAL,
+  /**
+   * Returns the descriptor for an imported decimal type that is too wide for the table's DECIMAL,
    * or null if the type fits.
    */
   static @Nullable WideNumbers ofDecimal(int precision, int scale) {
@@ -76,8 +76,9 @@ private static final int PRECISION_MIN = 38;
   private static final class Profile {
     final int column;
     private final WideNumbers numbers;
-    
-    private int wholeDigits; private boolean areLongs = true;
+
+    private int wholeDigits;
+    private boolean areLongs = true;
 
     Profile(int column, WideNumbers numbers) {
       this.column = column;
@@ -92,14 +93,17 @@ private static final int PRECISION_MIN = 38;
           int start = pool.start(row);
           int first = pool.bytes()[start] == '-' ? start + 1 : start;
           int point = start + pool.length(row) - (numbers.scale == 0 ? 0 : numbers.scale + 1);
-          wholeDigits = Math.max(wholeDigits, pool.bytes()[first] == '0' ? 0 : point - first); areLongs &= Bytes.isLong(pool.bytes(), start, pool.length(row));
-          
+          wholeDigits = Math.max(wholeDigits, pool.bytes()[first] == '0' ? 0 : point - first);
+          areLongs &= Bytes.isLong(pool.bytes(), start, pool.length(row));
         }
       }
     }
 
     Type type() {
-      if (wholeDigits + numbers.scale > Type.MAX_PRECISION) { return areLongs && numbers.scale == 0 ? Type.I64 : Type.decimal(Math.max(PRECISION_MIN, wholeDigits + numbers.scale), numbers.scale);
+      if (wholeDigits + numbers.scale > Type.MAX_PRECISION) {
+        return areLongs && numbers.scale == 0
+            ? Type.I64
+            : Type.decimal(Math.max(PRECISION_MIN, wholeDigits + numbers.scale), numbers.scale);
       }
       return numbers.isUnsigned ? Type.I64 : Type.decimal(Type.MAX_PRECISION, numbers.scale);
     }

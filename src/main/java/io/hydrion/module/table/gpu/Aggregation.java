@@ -121,14 +121,14 @@ final class Aggregation {
 
   private Pipeline finish(List<AggregateCall> calls) throws UnsupportedException {
     // A key's word has no sign of zero, so a float key that may be -0 is also kept as an extreme.
-Map<Integer, Finish> floatKeys = new HashMap<>();
-for (int i = 0; i < table.key.columns.size() && table.key.isPacked(); i++) {
-Expression key = table.key.columns.get(i);
-if (key.type().isFloat() && NumberCode.mayBe(pass.columns.value(key), 0)) {
-floatKeys.put(i, extreme(key, false));
-}
-}
-List<Finish> results = new ArrayList<>();
+    Map<Integer, Finish> floatKeys = new HashMap<>();
+    for (int i = 0; i < table.key.columns.size() && table.key.isPacked(); i++) {
+      Expression key = table.key.columns.get(i);
+      if (key.type().isFloat() && NumberCode.mayBe(pass.columns.value(key), 0)) {
+        floatKeys.put(i, extreme(key, false));
+      }
+    }
+    List<Finish> results = new ArrayList<>();
     for (AggregateCall call : calls) {
       results.add(compile(call));
     }
@@ -146,7 +146,7 @@ List<Finish> results = new ArrayList<>();
       Register word = groups.code.load(8, PtxCode.at(entry, 0), null);
       List<RowScope.Column> columns = new ArrayList<>(table.key.decode(groups, word));
       floatKeys.forEach((i, key) -> columns.set(i, () -> key.emit(groups, entry)));
-results.forEach(result -> columns.add(() -> result.emit(groups, entry)));
+      results.forEach(result -> columns.add(() -> result.emit(groups, entry)));
       groups.columns = new RowScope(groups, columns);
       return groups;
     };
@@ -218,7 +218,8 @@ results.forEach(result -> columns.add(() -> result.emit(groups, entry)));
     if (isSpan(pass, argument)) {
       return extremeText(argument, isLeast);
     }
-    KernelValue plain = pass.columns.value(argument); KernelValue value = argument.type().isFloat() ? NumberCode.totalOrder(pass, plain) : plain;
+    KernelValue plain = pass.columns.value(argument);
+    KernelValue value = argument.type().isFloat() ? NumberCode.totalOrder(pass, plain) : plain;
     long flipped = isLeast ? Long.MAX_VALUE : Long.MIN_VALUE;
     Register unsigned = code.b64("xor.b64", value.register(), flipped);
     int best = cells.add(Operation.MAX_UNSIGNED, unsigned, value.isNull());
@@ -274,14 +275,25 @@ results.forEach(result -> columns.add(() -> result.emit(groups, entry)));
   private Finish sumDoubles(AggregateCall call) throws UnsupportedException {
     Register isLeftOut = isLeftOut(call);
     KernelValue value = pass.columns.value(call.required());
-int sum = cells.add(Operation.SUM_DOUBLES, value.register(), isLeftOut);
-int notFinite = NumberCode.isFinite(value) ? -1 : cells.count(code.either(isLeftOut, new NumberCode(pass).isFinite(value.register())));
+    int sum = cells.add(Operation.SUM_DOUBLES, value.register(), isLeftOut);
+    int notFinite =
+        NumberCode.isFinite(value)
+            ? -1
+            : cells.count(code.either(isLeftOut, new NumberCode(pass).isFinite(value.register())));
     int count = countIfNeeded(isLeftOut, call.kind() == Kind.AVG);
     return (groups, entry) -> {
       Register total = word(groups, entry, sum);
-Register overflows = groups.code.not(new NumberCode(groups).isFinite(total));
-groups.failIf(notFinite < 0 ? overflows : groups.code.predicate("and.pred", overflows, groups.code.test("eq.s64", word(groups, entry, notFinite), 0)), null, Failure.RANGE);
-if (call.kind() == Kind.AVG) {
+      Register overflows = groups.code.not(new NumberCode(groups).isFinite(total));
+      groups.failIf(
+          notFinite < 0
+              ? overflows
+              : groups.code.predicate(
+                  "and.pred",
+                  overflows,
+                  groups.code.test("eq.s64", word(groups, entry, notFinite), 0)),
+          null,
+          Failure.RANGE);
+      if (call.kind() == Kind.AVG) {
         total = groups.code.b64("div.rn.f64", total, countAsDouble(groups, entry, count));
       }
       return KernelValue.anyDouble(total, isNone(groups, entry, count));
@@ -381,7 +393,10 @@ if (call.kind() == Kind.AVG) {
     return (groups, entry) -> {
       PtxCode at = groups.code;
       Register zero = groups.kernel.immediate(0);
-      for (int total : List.of(sum, squares)) { groups.failIf(new NumberCode(groups).isInfinite(word(groups, entry, total)), null, Failure.RANGE); }
+      for (int total : List.of(sum, squares)) {
+        groups.failIf(
+            new NumberCode(groups).isInfinite(word(groups, entry, total)), null, Failure.RANGE);
+      }
       Register error = word(groups, entry, drift);
       Register excess =
           at.b64(

@@ -95,10 +95,10 @@ public final class GpuEngine implements AutoCloseable {
   }
 
   private Result run(QueryPlacement placement, Plan plan, Query query, Choice choice) {
-return placement.speculation().run(query, () -> attempt(placement, plan, choice));
-}
+    return placement.speculation().run(query, () -> attempt(placement, plan, choice));
+  }
 
-private Result attempt(QueryPlacement placement, Plan plan, Choice choice) {
+  private Result attempt(QueryPlacement placement, Plan plan, Choice choice) {
     Plan rest = placement.start();
     if (placement.usesGpu()) {
       queries.increment();

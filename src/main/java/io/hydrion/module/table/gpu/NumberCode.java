@@ -53,17 +53,18 @@ final class NumberCode {
   static KernelValue order(Pass pass, KernelValue value) {
     PtxCode code = pass.code;
     return order(pass, value, code.b64("add.rn.f64", value.register(), pass.kernel.immediate(0)));
-}
+  }
 
-/** Converts a double as {@link Doubles#totalOrder(double)} does. */
-static KernelValue totalOrder(Pass pass, KernelValue value) {
-KernelValue order = order(pass, value, pass.code.b64("mov.b64", value.register()));
-// Bounds take -0 for 0.
-return KernelValue.number(order.register(), order.isNull(), order.low() == 0 ? -1 : order.low(), order.high());
-}
+  /** Converts a double as {@link Doubles#totalOrder(double)} does. */
+  static KernelValue totalOrder(Pass pass, KernelValue value) {
+    KernelValue order = order(pass, value, pass.code.b64("mov.b64", value.register()));
+    // Bounds take -0 for 0.
+    return KernelValue.number(
+        order.register(), order.isNull(), order.low() == 0 ? -1 : order.low(), order.high());
+  }
 
-private static KernelValue order(Pass pass, KernelValue value, Register bits) {
-PtxCode code = pass.code;
+  private static KernelValue order(Pass pass, KernelValue value, Register bits) {
+    PtxCode code = pass.code;
     code.when(code.test("nan.f64", bits, bits))
         .emit("mov.b64", bits, Double.doubleToLongBits(Double.NaN));
     return flip(code, value.in(bits));
@@ -151,28 +152,31 @@ PtxCode code = pass.code;
   }
 
   /** Emits whether a double is neither infinite nor NaN. */
-Register isFinite(Register number) {
-return code.test("lt.f64", code.b64("abs.f64", number), immediate(Double.POSITIVE_INFINITY));
-}
+  Register isFinite(Register number) {
+    return code.test("lt.f64", code.b64("abs.f64", number), immediate(Double.POSITIVE_INFINITY));
+  }
 
-/** Returns whether the bounds of a double rule out the infinities and NaN. */
-static boolean isFinite(KernelValue value) {
-return value.low() > Doubles.order(Double.NEGATIVE_INFINITY) && value.high() < Doubles.order(Double.POSITIVE_INFINITY);
-}
+  /** Returns whether the bounds of a double rule out the infinities and NaN. */
+  static boolean isFinite(KernelValue value) {
+    return value.low() > Doubles.order(Double.NEGATIVE_INFINITY)
+        && value.high() < Doubles.order(Double.POSITIVE_INFINITY);
+  }
 
-/** Emits the check that an operation on finite doubles has a finite result. */
-private KernelValue checked(Register result, KernelValue left, KernelValue right, @Nullable Register isNull) {
-Register overflows = isInfinite(result);
-for (KernelValue operand : List.of(left, right)) {
-overflows = isFinite(operand) ? overflows : code.except(overflows, isInfinite(operand.register()));
-}
-pass.failIf(overflows, isNull, Failure.RANGE);
-return KernelValue.anyDouble(result, isNull);
-}
+  /** Emits the check that an operation on finite doubles has a finite result. */
+  private KernelValue checked(
+      Register result, KernelValue left, KernelValue right, @Nullable Register isNull) {
+    Register overflows = isInfinite(result);
+    for (KernelValue operand : List.of(left, right)) {
+      overflows =
+          isFinite(operand) ? overflows : code.except(overflows, isInfinite(operand.register()));
+    }
+    pass.failIf(overflows, isNull, Failure.RANGE);
+    return KernelValue.anyDouble(result, isNull);
+  }
 
-/** Rounds halves to the even integer. */
-private KernelValue toInteger(KernelValue value, Type to) {
-Register whole = code.b64("cvt.rni.f64.f64", value.register());
+  /** Rounds halves to the even integer. */
+  private KernelValue toInteger(KernelValue value, Type to) {
+    Register whole = code.b64("cvt.rni.f64.f64", value.register());
     Register isOutside =
         code.predicate(
             "or.pred",
@@ -247,15 +251,18 @@ Register whole = code.b64("cvt.rni.f64.f64", value.register());
     }
     KernelValue right = scope.value(last);
     Register isNull = code.either(left.isNull(), right.isNull());
+    Register hasNoResult = isNull;
     if (function == Function.CHECKED_DIVIDE && mayBe(right, 0)) {
       Register isZero = code.test("eq.f64", right.register(), immediate(0));
       Register isNan = code.test("nan.f64", left.register(), left.register());
       pass.failIf(code.except(isZero, isNan), isNull, Failure.DIVISION);
+      hasNoResult = code.either(isNull, isZero);
     }
-    return checked(code.b64(opcode, left.register(), right.register()), left, right, isNull);
+    return checked(code.b64(opcode, left.register(), right.register()), left, right, hasNoResult)
+        .withNull(isNull);
   }
 
-  /** Compiles the powers that Java computes with one rounding.  */
+  /** Compiles the powers that Java computes with one rounding. */
   private @Nullable KernelValue power(KernelValue base, @Nullable Object exponent) {
     Register x = base.register();
     if (Objects.equals(exponent, 2.0)) {
@@ -370,9 +377,12 @@ Register whole = code.b64("cvt.rni.f64.f64", value.register());
   }
 
   /** Divides a decimal by a power of ten, and rounds as FLOOR, CEIL or ROUND does. */
-  private KernelValue divideRounding(Function function, KernelValue any, long unit) { if (unit == 1 || any.isEmpty()) { return any; }
-// With all 64 bits in use, adding the bias could wrap around.
-KernelValue value = fit(any, Type.decimal(Type.MAX_PRECISION, 0));
+  private KernelValue divideRounding(Function function, KernelValue any, long unit) {
+    if (unit == 1 || any.isEmpty()) {
+      return any;
+    }
+    // With all 64 bits in use, adding the bias could wrap around.
+    KernelValue value = fit(any, Type.decimal(Type.MAX_PRECISION, 0));
     long ifNegative =
         function == Function.FLOOR ? 1 - unit : function == Function.CEIL ? 0 : -unit / 2;
     long otherwise =

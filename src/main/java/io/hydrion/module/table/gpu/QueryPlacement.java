@@ -1,11 +1,11 @@
 package io.hydrion.module.table.gpu;
 
-import io.hydrion.module.table.cpu.Speculation;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.cpu.Result;
+import io.hydrion.module.table.cpu.Speculation;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.Rewriter;
@@ -60,7 +60,7 @@ final class QueryPlacement {
   private final Choice choice;
   private final Mode mode;
   private final Speculation speculation;
-private final Plan root;
+  private final Plan root;
   private final Estimates estimates = new Estimates();
   private final Map<Object, Integer> uses;
 
@@ -87,7 +87,8 @@ private final Plan root;
     this.query = query;
     this.choice = choice;
     this.mode = mode;
-    speculation = new Speculation(Optimizer.optimize(plan, estimates)); root = speculation.plan();
+    speculation = new Speculation(Optimizer.optimize(plan, estimates));
+    root = speculation.plan();
     uses = Shared.uses(root);
     devices.put(root, "CPU");
   }
@@ -97,9 +98,11 @@ private final Plan root;
   }
 
   /** Returns what turns the rows of the plan that is placed into those of the query. */
-Speculation speculation() { return speculation; }
+  Speculation speculation() {
+    return speculation;
+  }
 
-/** Hands the GPU its parts, and returns the plan that is left for the CPU. */
+  /** Hands the GPU its parts, and returns the plan that is left for the CPU. */
   Plan start() {
     return place(root, false);
   }

@@ -112,7 +112,8 @@ final class RowScope {
   }
 
   /** Compiles a key that is to be stored. Only texts without a dictionary are not read. */
-  ColumnValue key(Expression e) throws UnsupportedException { checkType(e);
+  ColumnValue key(Expression e) throws UnsupportedException {
+    checkType(e);
     return unread(e) instanceof RowReference text && text.column.hasSpans(pass.plan)
         ? text
         : value(e);
@@ -157,13 +158,14 @@ final class RowScope {
   // ---- expressions
 
   /** Kernels can pass a table's NUMERIC column on, but cannot read or compute one. */
-private static void checkType(Expression e) throws UnsupportedException {
-if (e.type().isNumeric()) {
-throw new UnsupportedException("decimals that may need more than 64 bits");
-}
-}
+  private static void checkType(Expression e) throws UnsupportedException {
+    if (e.type().isNumeric()) {
+      throw new UnsupportedException("decimals that may need more than 64 bits");
+    }
+  }
 
-private KernelValue compile(Expression e) throws UnsupportedException { checkType(e);
+  private KernelValue compile(Expression e) throws UnsupportedException {
+    checkType(e);
     if (e instanceof Input input) {
       return column(input.column()).load();
     }

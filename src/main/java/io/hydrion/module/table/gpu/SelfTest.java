@@ -56,7 +56,6 @@ import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.plan.Plan.Sort;
 import io.hydrion.module.table.plan.SortKey;
 import io.hydrion.util.Bytes;
-import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;

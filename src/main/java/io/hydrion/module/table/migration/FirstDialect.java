@@ -23,13 +23,17 @@ public final class FirstDialect {
   private FirstDialect() {}
 
   /**
-   * Whether dialect 2 cannot have created a view, because it refuses the query or gives it other columns than the saved ones.
-*
-* @param planner plans a query of the current dialect on the view's relations
-*/
-public static boolean isEvident(String query, List<Field> saved, BiFunction<String, Parameters, Plan> planner) {
-try {
-return !SecondDialect.plan(query, saved, Parameters.of(List.of()), planner).fields().containsAll(saved);
+   * Whether dialect 2 cannot have created a view, because it refuses the query or gives it other
+   * columns than the saved ones.
+   *
+   * @param planner plans a query of the current dialect on the view's relations
+   */
+  public static boolean isEvident(
+      String query, List<Field> saved, BiFunction<String, Parameters, Plan> planner) {
+    try {
+      return !SecondDialect.plan(query, saved, Parameters.of(List.of()), planner)
+          .fields()
+          .containsAll(saved);
     } catch (TableException refused) {
       return true;
     }

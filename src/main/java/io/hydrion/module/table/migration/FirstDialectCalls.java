@@ -5,13 +5,13 @@ import static io.hydrion.module.table.data.Type.I64;
 import static io.hydrion.module.table.data.Type.NUMERIC;
 import static io.hydrion.module.table.data.Type.TEXT;
 
-import io.hydrion.module.table.expression.FixedPoint;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Branch;
 import io.hydrion.module.table.expression.Expression.Cast;
 import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.expression.FixedPoint;
 import io.hydrion.module.table.expression.Function;
 import io.hydrion.module.table.expression.Rewriter;
 import io.hydrion.module.table.expression.RowFunction;
@@ -46,7 +46,9 @@ final class FirstDialectCalls {
       String name, List<Expression> a, Type declared, Dialect.Current current) {
     if (COMPARISON.matcher(name).matches()) {
       return Rewriter.rewrite(current.call(a), FirstDialectCalls::compareAsReal);
-    } else if (SecondDialect.AVERAGE.matcher(name).matches() || name.equals("$EPOCH_OF_MINUS")) { return Expressions.cast(current.call(a), F64); } else if (a.isEmpty()) {
+    } else if (SecondDialect.AVERAGE.matcher(name).matches() || name.equals("$EPOCH_OF_MINUS")) {
+      return Expressions.cast(current.call(a), F64);
+    } else if (a.isEmpty()) {
       return current.call(a);
     }
     Expression first = a.getFirst();
@@ -55,10 +57,9 @@ final class FirstDialectCalls {
       case "/" -> divide(Expressions.cast(first, F64), Expressions.cast(a.get(1), F64));
       case "%", "MOD" -> current.call(List.of(widen(first, Type.F32), nullIfZero(a.get(1))));
       case "SUM", "SUM OVER" -> first;
-case "EXP" -> current.call(doubles(a));
+      case "EXP" -> current.call(doubles(a));
       case "FLOOR", "CEIL", "TRUNC" -> current.call(with(a, 0, unwidened(first)));
-      case "ROUND" ->
-          round(first, a.size() == 1 ? Expressions.literal(0) : a.get(1));
+      case "ROUND" -> round(first, a.size() == 1 ? Expressions.literal(0) : a.get(1));
       case "SQRT" -> math(name, first, Math::sqrt);
       case "LN" -> math(name, first, Math::log);
       case "ASIN" -> math(name, first, Math::asin);
@@ -68,7 +69,9 @@ case "EXP" -> current.call(doubles(a));
           rowByRow(name, F64, doubles(a), x -> Math.pow(x.number(0), x.number(1)));
       case "$NUMERIC" -> numeric(first, current);
       case "CAST", "$CAST", "$TRY_CAST" ->
-          name.equals("CAST") && first.type().isFloat() && declared.isDecimal() ? first : FirstDialectCasts.cast(first, declared, name.equals("$TRY_CAST"), current);
+          name.equals("CAST") && first.type().isFloat() && declared.isDecimal()
+              ? first
+              : FirstDialectCasts.cast(first, declared, name.equals("$TRY_CAST"), current);
       case "||", "CONCAT", "CONCAT_WS" -> current.call(texts(a));
       case "FORMAT" -> FirstDialectCasts.format(a);
       case "PRINTF" -> FirstDialectCasts.printf(a);
@@ -187,7 +190,11 @@ case "EXP" -> current.call(doubles(a));
   private static Expression numeric(Expression value, Dialect.Current current) {
     if (value.type().isFloat()) {
       Expression wide = Expressions.cast(value, F64);
-return wide instanceof Literal ? wide : new Cast(wide, F64); } else if (value.type().isNumber()) { return value; } return constant(value).matches("[+-]?\\d+(\\.\\d*)?")
+      return wide instanceof Literal ? wide : new Cast(wide, F64);
+    } else if (value.type().isNumber()) {
+      return value;
+    }
+    return constant(value).matches("[+-]?\\d+(\\.\\d*)?")
         ? current.call(List.of(value))
         : numeric(FirstDialectCasts.cast(value, F64, false, current), current);
   }
@@ -195,17 +202,29 @@ return wide instanceof Literal ? wide : new Cast(wide, F64); } else if (value.ty
   /** Rounds halves away from zero. A float that was cast to NUMERIC is rounded as a decimal. */
   private static Expression round(Expression value, Expression digits) {
     return value instanceof Cast cast
-            && cast.type().equals(F64) && cast.value().type().equals(F64)
+            && cast.type().equals(F64)
+            && cast.value().type().equals(F64)
             && digits instanceof Literal constant
             && constant.value() instanceof Long n
             && n >= 0
             && n <= EXACT_DIGITS_MAX
-        ? Expressions.cast(Expressions.cast(value, NUMERIC), Type.decimal(Type.MAX_PRECISION, n.intValue())) : roundAsItIs(unwidened(value), digits); }
+        ? Expressions.cast(
+            Expressions.cast(value, NUMERIC), Type.decimal(Type.MAX_PRECISION, n.intValue()))
+        : roundAsItIs(unwidened(value), digits);
+  }
 
-/** A decimal keeps its scale if that is smaller than the number of digits. */
-private static Expression roundAsItIs(Expression value, Expression digits) {
-FixedPoint form = FixedPoint.of(FixedPoint.narrow(Expressions.cast(value, value.type().isDecimal() ? NUMERIC : value.type())));
-return form != null && digits instanceof Literal constant && constant.value() instanceof Long n && n >= form.digits() ? value : Expressions.call(Function.ROUND, value, digits);
+  /** A decimal keeps its scale if that is smaller than the number of digits. */
+  private static Expression roundAsItIs(Expression value, Expression digits) {
+    FixedPoint form =
+        FixedPoint.of(
+            FixedPoint.narrow(
+                Expressions.cast(value, value.type().isDecimal() ? NUMERIC : value.type())));
+    return form != null
+            && digits instanceof Literal constant
+            && constant.value() instanceof Long n
+            && n >= form.digits()
+        ? value
+        : Expressions.call(Function.ROUND, value, digits);
   }
 
   /** Extracts the EPOCH as an F64, and any other field as a whole number. */

@@ -39,7 +39,13 @@ final class FirstDialectCasts {
     if (to.equals(TEXT)) {
       return toText(value);
     } else if (value.type().equals(TEXT) && !to.equals(Type.BYTES)) {
-      return parse(value, to.equals(Type.NUMERIC) ? Type.F64 : to.isNumeric() ? Type.decimal(Type.MAX_PRECISION, to.scale()) : to, isTry); }
+      return parse(
+          value,
+          to.equals(Type.NUMERIC)
+              ? Type.F64
+              : to.isNumeric() ? Type.decimal(Type.MAX_PRECISION, to.scale()) : to,
+          isTry);
+    }
     // Unlike a float, a NUMERIC becomes a decimal with all its digits.
     boolean keepsDigits = value.type().isFloat() && to.precision() > 0;
     return current.call(
@@ -67,11 +73,11 @@ final class FirstDialectCasts {
   static Expression toText(Expression value) {
     Type type = value.type();
     return switch (type.kind()) {
-      case F32, F64 ->
-          rowByRow("CAST", TEXT, List.of(value), a -> floatText(type, a.number(0)));
+      case F32, F64 -> rowByRow("CAST", TEXT, List.of(value), a -> floatText(type, a.number(0)));
       case TIMESTAMP, TIMESTAMPTZ ->
           rowByRow("CAST", TEXT, List.of(value), a -> timeText(a.integer(0)));
-      case BOOL, I16, I32, I64, DECIMAL, NUMERIC, DATE, TEXT, BYTES -> Expressions.cast(value, TEXT);
+      case BOOL, I16, I32, I64, DECIMAL, NUMERIC, DATE, TEXT, BYTES ->
+          Expressions.cast(value, TEXT);
     };
   }
 

@@ -1,40 +1,48 @@
 package io.hydrion.module.table.migration;
 
-import io.hydrion.module.table.plan.Field;
-import io.hydrion.module.table.sql.text.Dialect;
-import java.util.ArrayList;
-import java.util.function.BiFunction;
-import io.hydrion.module.table.expression.Expression;
-import io.hydrion.module.table.expression.Expressions;
-import io.hydrion.module.table.expression.Expression.Input;
-import java.util.List;
-import java.util.regex.Pattern;
-import io.hydrion.module.table.sql.text.Parameters;
-import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expression.Input;
+import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.plan.Field;
+import io.hydrion.module.table.plan.Plan;
+import io.hydrion.module.table.sql.text.Dialect;
+import io.hydrion.module.table.sql.text.Parameters;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.BiFunction;
+import java.util.regex.Pattern;
 
 /**
- * Plans the query of a view in SQL dialect 2, in which computed decimals had 18 digits, averages had those of a double, a SUM of
- * BIGINT values was an integer, and a SMALLINT was an INTEGER (decision 251).
+ * Plans the query of a view in SQL dialect 2, in which computed decimals had 18 digits, averages
+ * had those of a double, a SUM of BIGINT values was an integer, and a SMALLINT was an INTEGER
+ * (decision 251).
  */
 public final class SecondDialect {
   /** Matches the aggregates that both earlier dialects compute as doubles. */
-static final Pattern AVERAGE = Pattern.compile("AVG( OVER)?|VARIANCE|VAR_.*|STDDEV.*");
+  static final Pattern AVERAGE = Pattern.compile("AVG( OVER)?|VARIANCE|VAR_.*|STDDEV.*");
 
-private SecondDialect() {}
+  private SecondDialect() {}
 
   /**
    * Returns a plan whose decimals have their saved types.
    *
    * @param planner plans a query of the current dialect on the view's relations
    */
-  public static Plan plan(String query, List<Field> saved, Parameters reader, BiFunction<String, Parameters, Plan> planner) {
+  public static Plan plan(
+      String query,
+      List<Field> saved,
+      Parameters reader,
+      BiFunction<String, Parameters, Plan> planner) {
     Plan rows = planner.apply(query, reader.forView(SecondDialect::translate));
     List<Expression> values = new ArrayList<>();
     for (Field field : rows.fields()) {
       Type type =
           saved.stream()
-              .filter(column -> column.name().equals(field.name()) && isSameDecimal(column.type(), field.type()))
+              .filter(
+                  column ->
+                      column.name().equals(field.name())
+                          && isSameDecimal(column.type(), field.type()))
               .map(Field::type)
               .findAny()
               .orElse(field.type());
@@ -46,14 +54,19 @@ private SecondDialect() {}
 
   /** Whether the current dialect may have a type where dialect 2 had the saved one. */
   private static boolean isSameDecimal(Type saved, Type now) {
-    return saved.isDecimal() && now.isDecimal() && (saved.isNumeric() || now.isNumeric() || saved.scale() == now.scale());
+    return saved.isDecimal()
+        && now.isDecimal()
+        && (saved.isNumeric() || now.isNumeric() || saved.scale() == now.scale());
   }
 
-  private static Expression translate(String name, List<Expression> a, Type declared, Dialect.Current current) {
+  private static Expression translate(
+      String name, List<Expression> a, Type declared, Dialect.Current current) {
     if (AVERAGE.matcher(name).matches() && declared.isNumeric()) {
-return Expressions.cast(current.call(a), Type.NUMERIC);
-}
-// A cast to NUMERIC left an exact number as it was.
-    return name.equals("$NUMERIC") && a.getFirst().type().isExact() ? a.getFirst() : current.call(a);
+      return Expressions.cast(current.call(a), Type.NUMERIC);
+    }
+    // A cast to NUMERIC left an exact number as it was.
+    return name.equals("$NUMERIC") && a.getFirst().type().isExact()
+        ? a.getFirst()
+        : current.call(a);
   }
 }

@@ -1,6 +1,5 @@
 package io.hydrion.module.table.plan;
 
-import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
@@ -31,14 +30,18 @@ public record AggregateCall(
   /** The aggregate functions. */
   public enum Kind {
     COUNT,
-    /** The sum: an I64 for integers, 18 digits for a DECIMAL, and otherwise of the argument's type. Overflow is an error. */
+    /**
+     * The sum: an I64 for integers, 18 digits for a DECIMAL, and otherwise of the argument's type.
+     * Overflow is an error.
+     */
     SUM,
     MIN,
     MAX,
     /** The average, which is a NUMERIC for NUMERIC values, and otherwise an F64. */
     AVG,
     /**
-     * The sample variance, which is NULL for a single value. Like {@link #VAR_POP}, it takes F64 or NUMERIC values.
+     * The sample variance, which is NULL for a single value. Like {@link #VAR_POP}, it takes F64 or
+     * NUMERIC values.
      */
     VAR_SAMP,
     VAR_POP,
@@ -111,14 +114,9 @@ public record AggregateCall(
 
   private static boolean isWrong(Kind kind, Type type) {
     return switch (kind) {
-      case SUM, AVG -> !type.isNumber(); case VAR_SAMP, VAR_POP -> !type.equals(Type.F64) && !type.isNumeric(); case
-          PERCENTILE_CONT,
-          COVAR_SAMP,
-          COVAR_POP,
-          CORR,
-          REGR_SLOPE,
-          REGR_INTERCEPT,
-          REGR_R2 ->
+      case SUM, AVG -> !type.isNumber();
+      case VAR_SAMP, VAR_POP -> !type.equals(Type.F64) && !type.isNumeric();
+      case PERCENTILE_CONT, COVAR_SAMP, COVAR_POP, CORR, REGR_SLOPE, REGR_INTERCEPT, REGR_R2 ->
           !type.equals(Type.F64);
       case STRING_AGG -> !type.equals(Type.TEXT);
       case COUNT, MIN, MAX, SINGLE, PERCENTILE_DISC, MODE, ARG_MIN, ARG_MAX -> false;
@@ -171,20 +169,16 @@ public record AggregateCall(
     return switch (kind) {
       case COUNT -> Type.I64;
       case MIN, MAX, SINGLE, PERCENTILE_DISC, MODE, STRING_AGG, ARG_MIN, ARG_MAX -> of;
-      case AVG, VAR_SAMP, VAR_POP -> of.isNumeric() ? Type.NUMERIC : Type.F64; case PERCENTILE_CONT,
-          COVAR_SAMP,
-          COVAR_POP,
-          CORR,
-          REGR_SLOPE,
-          REGR_INTERCEPT,
-          REGR_R2 ->
+      case AVG, VAR_SAMP, VAR_POP -> of.isNumeric() ? Type.NUMERIC : Type.F64;
+      case PERCENTILE_CONT, COVAR_SAMP, COVAR_POP, CORR, REGR_SLOPE, REGR_INTERCEPT, REGR_R2 ->
           Type.F64;
-      case SUM -> switch (of.kind()) {
-case F32, F64 -> Type.F64;
-case NUMERIC -> Type.NUMERIC;
-case DECIMAL -> of.isFixedPoint() ? of : Type.decimal(Type.MAX_PRECISION, of.scale());
-default -> Type.I64;
-};
+      case SUM ->
+          switch (of.kind()) {
+            case F32, F64 -> Type.F64;
+            case NUMERIC -> Type.NUMERIC;
+            case DECIMAL -> of.isFixedPoint() ? of : Type.decimal(Type.MAX_PRECISION, of.scale());
+            default -> Type.I64;
+          };
     };
   }
 }

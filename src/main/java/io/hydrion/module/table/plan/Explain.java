@@ -2,6 +2,7 @@ package io.hydrion.module.table.plan;
 
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.And;
@@ -231,6 +232,11 @@ public final class Explain {
             .append(" END")
             .toString();
       }
+      // A cast that changes only how an exact number is stored is not shown.
+      case Cast cast
+          when cast.value().type().isExact()
+              && (cast.type().equals(Type.NUMERIC) || cast.type().isFixedPoint()) ->
+          text(cast.value(), fields);
       case Cast cast -> "CAST(" + text(cast.value(), fields) + " AS " + cast.type() + ")";
       case Call call -> call.function() + "(" + join(call.arguments(), ", ", fields) + ")";
       case Expression.RowCall call ->

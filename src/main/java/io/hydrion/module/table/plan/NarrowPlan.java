@@ -1,36 +1,36 @@
 package io.hydrion.module.table.plan;
 
-import java.util.ArrayList;
+import io.hydrion.module.table.data.NumericMath;
+import io.hydrion.module.table.data.Numerics;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Branch;
 import io.hydrion.module.table.expression.Expression.Call;
 import io.hydrion.module.table.expression.Expression.Cast;
-import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expression.Input;
+import io.hydrion.module.table.expression.Expression.Literal;
+import io.hydrion.module.table.expression.Expression.RowCall;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.FixedPoint;
 import io.hydrion.module.table.expression.Function;
-import java.util.HashMap;
-import io.hydrion.module.table.expression.Expression.Input;
-import java.util.stream.IntStream;
-import java.util.List;
-import io.hydrion.module.table.expression.Expression.Literal;
-import java.util.Map;
-import org.jspecify.annotations.Nullable;
-import io.hydrion.module.table.data.NumericMath;
-import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.expression.Rewriter;
-import io.hydrion.module.table.expression.Expression.RowCall;
 import io.hydrion.module.table.expression.RowFunction;
-import io.hydrion.module.table.data.TableException;
-import io.hydrion.module.table.data.Type;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
- * A plan whose NUMERIC expressions are computed in 64 bits where possible (decision 254). If it fails
- * as out of range, the exact plan has the answer.
+ * A plan whose NUMERIC expressions are computed in 64 bits where possible (decision 256). If it
+ * fails as out of range, the exact plan has the answer.
  *
  * <p>A column of the exact plan need not be one of the narrow plan. It is an expression over those:
- * a sum is a {@link FixedPoint}, and an average the quotient of a sum and a count. Each operator gets
- * these expressions substituted into its own, so a quotient is computed only where its digits are
- * needed, which is usually for the result.
+ * a sum is a {@link FixedPoint}, and an average the quotient of a sum and a count. Each operator
+ * gets these expressions substituted into its own, so a quotient is computed only where its digits
+ * are needed, which is usually for the result.
  *
  * @param columns the columns of the exact plan, over those of {@code plan}
  */
@@ -47,7 +47,9 @@ public record NarrowPlan(Plan plan, List<Expression> columns) {
           a ->
               a.integer(2) == a.integer(3)
                   ? null
-                  : Numerics.encode(NumericMath.variance(a.numeric(0), a.numeric(1), a.integer(2), a.integer(2) - a.integer(3))));
+                  : Numerics.encode(
+                      NumericMath.variance(
+                          a.numeric(0), a.numeric(1), a.integer(2), a.integer(2) - a.integer(3))));
 
   private NarrowPlan(Plan plan) {
     this(plan, plan.columns());
@@ -87,15 +89,18 @@ public record NarrowPlan(Plan plan, List<Expression> columns) {
     }
 
     /**
-     * Adds the columns from which an expression can be computed later, and returns it over those. It
-     * is NULL if they are, so it may also be computed after an outer join.
+     * Adds the columns from which an expression can be computed later, and returns it over those.
+     * It is NULL if they are, so it may also be computed after an outer join.
      */
     Expression defer(Expression e, String name) {
       FixedPoint form = FixedPoint.of(e);
       if (form != null) {
         Expression value = add(form.value(), name);
-        return new FixedPoint(value, form.hasOneScale() ? form.scale() : add(form.scale(), name)).asNumeric();
-      } else if (!hasNumeric(e) || Rewriter.size(e) > DEFERRED_MAX || Rewriter.inputs(e).isEmpty()) {
+        return new FixedPoint(value, form.hasOneScale() ? form.scale() : add(form.scale(), name))
+            .asNumeric();
+      } else if (!hasNumeric(e)
+          || Rewriter.size(e) > DEFERRED_MAX
+          || Rewriter.inputs(e).isEmpty()) {
         return add(e, name);
       }
       return switch (e) {
@@ -133,10 +138,13 @@ public record NarrowPlan(Plan plan, List<Expression> columns) {
     NarrowPlan narrow(Plan plan) {
       return switch (plan) {
         case Plan.Scan scan ->
-            new NarrowPlan(new Plan.Scan(scan.name(), scan.table(), scan.schema(), over(scan.columns(), scan.filter())));
+            new NarrowPlan(
+                new Plan.Scan(
+                    scan.name(), scan.table(), scan.schema(), over(scan.columns(), scan.filter())));
         case Plan.Filter filter -> {
           NarrowPlan input = narrow(filter.input());
-          yield new NarrowPlan(new Plan.Filter(input.plan, over(input.columns, filter.condition())), input.columns);
+          yield new NarrowPlan(
+              new Plan.Filter(input.plan, over(input.columns, filter.condition())), input.columns);
         }
         case Plan.Project project -> project(project);
         case Plan.Join join -> join(join);
@@ -145,7 +153,10 @@ public record NarrowPlan(Plan plan, List<Expression> columns) {
         case Plan.Union union -> union(union);
         case Plan.Sort sort -> {
           NarrowPlan input = narrow(sort.input());
-          List<SortKey> keys = sort.keys().stream().map(key -> key.map(e -> ordered(over(input.columns, e)))).toList();
+          List<SortKey> keys =
+              sort.keys().stream()
+                  .map(key -> key.map(e -> ordered(over(input.columns, e))))
+                  .toList();
           yield new NarrowPlan(new Plan.Sort(input.plan, keys), input.columns);
         }
         case Plan.Limit limit -> keepingColumns(limit);
@@ -153,9 +164,11 @@ public record NarrowPlan(Plan plan, List<Expression> columns) {
           NarrowPlan known = shared.get(use.id());
           known = known != null ? known : keepingColumns(use);
           shared.put(use.id(), known);
-          yield new NarrowPlan(new Plan.Shared(known.plan.inputs().getFirst(), use.id()), known.columns);
+          yield new NarrowPlan(
+              new Plan.Shared(known.plan.inputs().getFirst(), use.id()), known.columns);
         }
-        default -> new NarrowPlan(plan.withInputs(plan.inputs().stream().map(this::restored).toList()));
+        default ->
+            new NarrowPlan(plan.withInputs(plan.inputs().stream().map(this::restored).toList()));
       };
     }
 
@@ -169,7 +182,8 @@ public record NarrowPlan(Plan plan, List<Expression> columns) {
       NarrowPlan narrow = narrow(exact);
       return narrow.columns.equals(narrow.plan.columns())
           ? narrow.plan
-          : new Plan.Project(narrow.plan, narrow.columns, exact.fields().stream().map(Field::name).toList());
+          : new Plan.Project(
+              narrow.plan, narrow.columns, exact.fields().stream().map(Field::name).toList());
     }
 
     /** Returns an expression with the same order, for where the scale does not matter. */
@@ -205,16 +219,27 @@ public record NarrowPlan(Plan plan, List<Expression> columns) {
       List<Expression> leftKeys = new ArrayList<>();
       List<Expression> rightKeys = new ArrayList<>();
       for (int i = 0; i < join.leftKeys().size(); i++) {
-        List<Expression> pair = List.of(over(left.columns, join.leftKeys().get(i)), over(right.columns, join.rightKeys().get(i)));
+        List<Expression> pair =
+            List.of(
+                over(left.columns, join.leftKeys().get(i)),
+                over(right.columns, join.rightKeys().get(i)));
         List<FixedPoint> forms = FixedPoint.ofAll(pair);
-        leftKeys.add(forms == null ? pair.getFirst() : forms.getFirst().at(FixedPoint.digits(forms)));
-        rightKeys.add(forms == null ? pair.getLast() : forms.getLast().at(FixedPoint.digits(forms)));
+        leftKeys.add(
+            forms == null ? pair.getFirst() : forms.getFirst().at(FixedPoint.digits(forms)));
+        rightKeys.add(
+            forms == null ? pair.getLast() : forms.getLast().at(FixedPoint.digits(forms)));
       }
       int width = left.plan.fields().size();
       List<Expression> both = new ArrayList<>(left.columns);
       right.columns.forEach(column -> both.add(Rewriter.shift(column, width)));
       return new NarrowPlan(
-          new Plan.Join(left.plan, right.plan, join.kind(), leftKeys, rightKeys, over(both, join.condition())),
+          new Plan.Join(
+              left.plan,
+              right.plan,
+              join.kind(),
+              leftKeys,
+              rightKeys,
+              over(both, join.condition())),
           join.hasRightColumns() ? both : left.columns);
     }
 
@@ -226,7 +251,9 @@ public record NarrowPlan(Plan plan, List<Expression> columns) {
       Columns own = new Columns();
       List<Expression> columns = new ArrayList<>();
       for (Field field : distinct.fields()) {
-        columns.add(restore(own.add(stored(input.columns.get(columns.size())), field.name()), field.type()));
+        columns.add(
+            restore(
+                own.add(stored(input.columns.get(columns.size())), field.name()), field.type()));
       }
       return new NarrowPlan(new Plan.Distinct(own.over(input.plan)), columns);
     }
@@ -239,22 +266,28 @@ public record NarrowPlan(Plan plan, List<Expression> columns) {
       List<Columns> own = inputs.stream().map(input -> new Columns()).toList();
       List<Expression> columns = new ArrayList<>();
       for (Field field : union.fields()) {
-        List<Expression> values = inputs.stream().map(input -> input.columns.get(columns.size())).toList();
+        List<Expression> values =
+            inputs.stream().map(input -> input.columns.get(columns.size())).toList();
         List<FixedPoint> forms = FixedPoint.ofAll(values);
         if (forms == null) {
           columns.add(addToEach(own, values, field));
           continue;
         }
         int digits = FixedPoint.digits(forms);
-        Expression value = addToEach(own, forms.stream().map(form -> form.at(digits)).toList(), field);
+        Expression value =
+            addToEach(own, forms.stream().map(form -> form.at(digits)).toList(), field);
         FixedPoint form =
             FixedPoint.haveOneScale(forms)
                 ? new FixedPoint(value)
-                : new FixedPoint(value, addToEach(own, forms.stream().map(FixedPoint::scale).toList(), field));
+                : new FixedPoint(
+                    value, addToEach(own, forms.stream().map(FixedPoint::scale).toList(), field));
         columns.add(restore(form.asNumeric(), field.type()));
       }
       return new NarrowPlan(
-          new Plan.Union(IntStream.range(0, own.size()).mapToObj(i -> own.get(i).over(inputs.get(i).plan)).toList()),
+          new Plan.Union(
+              IntStream.range(0, own.size())
+                  .mapToObj(i -> own.get(i).over(inputs.get(i).plan))
+                  .toList()),
           columns);
     }
 
@@ -298,7 +331,8 @@ public record NarrowPlan(Plan plan, List<Expression> columns) {
     private static Expression compute(AggregateCall call, Calls calls) {
       FixedPoint x = call.argument() == null ? null : FixedPoint.of(call.argument());
       AggregateCall.Kind kind = call.kind();
-      boolean isVariance = kind == AggregateCall.Kind.VAR_SAMP || kind == AggregateCall.Kind.VAR_POP;
+      boolean isVariance =
+          kind == AggregateCall.Kind.VAR_SAMP || kind == AggregateCall.Kind.VAR_POP;
       if (x == null) {
         return calls.add(call);
       } else if (kind == AggregateCall.Kind.COUNT) {
@@ -314,21 +348,28 @@ public record NarrowPlan(Plan plan, List<Expression> columns) {
       if (kind == AggregateCall.Kind.SUM) {
         return sum;
       }
-      Expression count = calls.add(new AggregateCall(AggregateCall.Kind.COUNT, x.at(x.digits()), call.distinct()));
+      Expression count =
+          calls.add(new AggregateCall(AggregateCall.Kind.COUNT, x.at(x.digits()), call.distinct()));
       return isVariance
-          ? VARIANCE.call(sum, sum(square, false, calls), count, Expressions.literal(kind == AggregateCall.Kind.VAR_SAMP ? 1 : 0))
+          ? VARIANCE.call(
+              sum,
+              sum(square, false, calls),
+              count,
+              Expressions.literal(kind == AggregateCall.Kind.VAR_SAMP ? 1 : 0))
           : Expressions.call(Function.DIVIDE, sum, count);
     }
 
     /** A sum has the largest scale of its values. */
     private static Expression sum(FixedPoint x, boolean isDistinct, Calls calls) {
-      Expression sum = calls.add(new AggregateCall(AggregateCall.Kind.SUM, x.at(x.digits()), isDistinct));
+      Expression sum =
+          calls.add(new AggregateCall(AggregateCall.Kind.SUM, x.at(x.digits()), isDistinct));
       if (x.hasOneScale()) {
         return new FixedPoint(sum).asNumeric();
       }
       Branch isCounted = new Branch(Expressions.not(Expressions.isNull(x.value())), x.scale());
       Expression scale = Expressions.choose(List.of(isCounted), null);
-      return new FixedPoint(sum, calls.add(AggregateCall.of(AggregateCall.Kind.MAX, scale))).asNumeric();
+      return new FixedPoint(sum, calls.add(AggregateCall.of(AggregateCall.Kind.MAX, scale)))
+          .asNumeric();
     }
   }
 }

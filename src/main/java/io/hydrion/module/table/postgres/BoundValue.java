@@ -130,10 +130,16 @@ record BoundValue(int oid, boolean isBinary, byte @Nullable [] bytes) {
     int weight = in.getShort();
     int sign = in.getChar();
     int scale = in.getChar();
-if (sign == PostgresWriter.NUMERIC_NAN) { return Double.NaN; } else if (sign == PostgresWriter.NUMERIC_INFINITY) { return Double.POSITIVE_INFINITY; } else if (sign == PostgresWriter.NUMERIC_MINUS_INFINITY) { return Double.NEGATIVE_INFINITY; }
+    if (sign == PostgresWriter.NUMERIC_NAN) {
+      return Double.NaN;
+    } else if (sign == PostgresWriter.NUMERIC_INFINITY) {
+      return Double.POSITIVE_INFINITY;
+    } else if (sign == PostgresWriter.NUMERIC_MINUS_INFINITY) {
+      return Double.NEGATIVE_INFINITY;
+    }
     if (Math.max(Math.max(digits, Math.abs(weight)), scale / 4) > NUMERIC_DIGITS_MAX
         || (sign & ~PostgresWriter.NUMERIC_NEGATIVE) != 0) {
-      throw invalid(PostgresType.NUMERIC); 
+      throw invalid(PostgresType.NUMERIC);
     }
     BigDecimal value = BigDecimal.ZERO;
     for (int i = 0; i < digits; i++) {

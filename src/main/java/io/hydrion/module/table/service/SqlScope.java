@@ -1,6 +1,5 @@
 package io.hydrion.module.table.service;
 
-import io.hydrion.module.table.migration.SecondDialect;
 import io.hydrion.execution.Request;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.Query;
@@ -11,6 +10,7 @@ import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.module.table.gpu.GpuEngine;
 import io.hydrion.module.table.migration.FirstDialect;
+import io.hydrion.module.table.migration.SecondDialect;
 import io.hydrion.module.table.plan.Field;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Scan;
@@ -259,7 +259,9 @@ final class SqlScope {
           (select, settings) -> plan(select, named(text, tables), tables, settings, view);
       List<Field> saved = view.columnsOf(view.name());
       if (version == FirstDialect.VERSION || FirstDialect.isEvident(text, saved, planner)) {
-        return FirstDialect.plan(text, saved, planner); } return SecondDialect.plan(text, saved, reader, planner);
+        return FirstDialect.plan(text, saved, planner);
+      }
+      return SecondDialect.plan(text, saved, reader, planner);
     }
     return planDefinition(text, tables, view, reader);
   }

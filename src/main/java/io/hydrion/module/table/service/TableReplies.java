@@ -1,8 +1,8 @@
 package io.hydrion.module.table.service;
 
-import io.hydrion.module.table.data.Numerics;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.cpu.Result;
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.StringPool;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.ValueText;
@@ -186,10 +186,14 @@ final class TableReplies {
       case BOOL -> out.bool(column.longs()[row] != 0);
       case I16, I32, I64 -> out.integer(column.longs()[row]);
       case F64 -> out.real(column.doubles()[row]);
-case NUMERIC -> {
-Number value = Numerics.get(column, row);
-if (Numerics.isLong(value)) { out.integer(value.longValue()); } else { out.bulk(Numerics.format(value)); }
-}
+      case NUMERIC -> {
+        Number value = Numerics.get(column, row);
+        if (Numerics.isLong(value)) {
+          out.integer(value.longValue());
+        } else {
+          out.bulk(Numerics.format(value));
+        }
+      }
       case F32 -> {
         float value = (float) column.doubles()[row];
         if (Float.isFinite(value)) {

@@ -1,6 +1,5 @@
 package io.hydrion.module.table.service;
 
-import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.execution.Request;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
@@ -12,6 +11,7 @@ import io.hydrion.module.table.data.TimeZones;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Input;
+import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.gpu.GpuEngine.Choice;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.AggregateCall.Kind;
@@ -82,8 +82,10 @@ final class TableStages {
     AggregateCall call(Plan input, ExpressionParser parser) {
       boolean rows = of.text.equals("*");
       Expression value = rows ? null : of.of(input, parser);
-if (value != null && value.type().isDecimal() && (kind == Kind.SUM || kind == Kind.AVG)) { value = Expressions.cast(value, Type.NUMERIC); }
-return new AggregateCall(kind, value, distinct);
+      if (value != null && value.type().isDecimal() && (kind == Kind.SUM || kind == Kind.AVG)) {
+        value = Expressions.cast(value, Type.NUMERIC);
+      }
+      return new AggregateCall(kind, value, distinct);
     }
 
     String name() {

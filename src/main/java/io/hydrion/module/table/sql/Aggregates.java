@@ -1,9 +1,7 @@
 package io.hydrion.module.table.sql;
 
-import java.math.BigDecimal;
 import io.hydrion.module.table.data.NumericMath;
 import io.hydrion.module.table.data.Numerics;
-import io.hydrion.module.table.expression.RowFunction;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
@@ -11,12 +9,13 @@ import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.Function;
 import io.hydrion.module.table.expression.Rewriter;
+import io.hydrion.module.table.expression.RowFunction;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.AggregateCall.Kind;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.SortKey;
+import java.math.BigDecimal;
 import java.util.List;
-import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.sql.SqlAggFunction;
 import org.apache.calcite.sql.SqlFunctionCategory;
 import org.apache.calcite.sql.SqlKind;
@@ -47,9 +46,18 @@ final class Aggregates {
       OperandTypes.family(List.of(SqlTypeFamily.ANY, SqlTypeFamily.CHARACTER), i -> i == 1);
 
   /** The standard deviation for a NUMERIC variance, which has the same scale. */
-private static final RowFunction DEVIATION = new RowFunction("STDDEV", Type.NUMERIC, List.of(Type.NUMERIC), a -> Numerics.encode(a.numeric(0) instanceof BigDecimal variance ? NumericMath.sqrt(variance, variance.scale()) : a.numeric(0)));
+  private static final RowFunction DEVIATION =
+      new RowFunction(
+          "STDDEV",
+          Type.NUMERIC,
+          List.of(Type.NUMERIC),
+          a ->
+              Numerics.encode(
+                  a.numeric(0) instanceof BigDecimal variance
+                      ? NumericMath.sqrt(variance, variance.scale())
+                      : a.numeric(0)));
 
-static final List<SqlOperator> OWN =
+  static final List<SqlOperator> OWN =
       List.of(
           statistic("VARIANCE", Kind.VAR_SAMP),
           statistic("VAR_SAMP", Kind.VAR_SAMP),
@@ -148,8 +156,16 @@ static final List<SqlOperator> OWN =
    * Translates a Calcite aggregate call into an {@link AggregateCall}.
    *
    * @param a the arguments, over the columns of {@code input}
-* @param isExact whether the result is a NUMERIC also for integers, and for averages and variances
-*/ static AggregateCall call(SqlOperator function, List<Expression> a, boolean isExact, boolean distinct, List<SortKey> order, Plan input) {
+   * @param isExact whether the result is a NUMERIC also for integers, and for averages and
+   *     variances
+   */
+  static AggregateCall call(
+      SqlOperator function,
+      List<Expression> a,
+      boolean isExact,
+      boolean distinct,
+      List<SortKey> order,
+      Plan input) {
     Kind kind = kind(function);
     Expression second = a.size() > 1 ? a.get(1) : null;
     Literal parameter =
@@ -169,10 +185,16 @@ static final List<SqlOperator> OWN =
     Type type =
         switch (kind) {
           case VAR_SAMP, VAR_POP -> isExact && argument.type().isExact() ? Type.NUMERIC : Type.F64;
-case AVG -> isExact && argument.type().isExact() ? Type.NUMERIC : argument.type();
-case PERCENTILE_CONT -> Type.F64;
+          case AVG -> isExact && argument.type().isExact() ? Type.NUMERIC : argument.type();
+          case PERCENTILE_CONT -> Type.F64;
           case STRING_AGG -> Type.TEXT;
-          case SUM -> argument.type().equals(Type.BOOL) ? Type.I64 : argument.type().isDecimal() || (argument.type().isInteger() && isExact) ? Type.NUMERIC : argument.type(); default -> kind.isBivariate() ? Type.F64 : argument.type();
+          case SUM ->
+              argument.type().equals(Type.BOOL)
+                  ? Type.I64
+                  : argument.type().isDecimal() || (argument.type().isInteger() && isExact)
+                      ? Type.NUMERIC
+                      : argument.type();
+          default -> kind.isBivariate() ? Type.F64 : argument.type();
         };
     List<SortKey> keys =
         function.getName().endsWith(DESCENDING) ? List.of(SortKey.descending(argument)) : order;
@@ -203,8 +225,7 @@ case PERCENTILE_CONT -> Type.F64;
    * Derives an SQL aggregate's result from the underlying aggregate's value, such as STDDEV from
    * the variance.
    */
-  static Expression result(
-      SqlOperator function, List<Expression> arguments, Expression column) {
+  static Expression result(SqlOperator function, List<Expression> arguments, Expression column) {
     // The engine adds REAL values as F64.
     boolean isReal =
         function.getName().contains("SUM") && arguments.getLast().type().equals(Type.F32);
@@ -213,8 +234,13 @@ case PERCENTILE_CONT -> Type.F64;
       return Expressions.coalesce(
           List.of(value, Expressions.cast(Expressions.literal(0), value.type())));
     }
-    if (!function.getName().startsWith("STDDEV")) { return value; }
-return value.type().isNumeric() ? DEVIATION.call(value) : Expressions.call(Function.SQRT, value); }
+    if (!function.getName().startsWith("STDDEV")) {
+      return value;
+    }
+    return value.type().isNumeric()
+        ? DEVIATION.call(value)
+        : Expressions.call(Function.SQRT, value);
+  }
 
   /** As in PostgreSQL, a NULL separator is an empty one. */
   private static Literal separator(Expression e, Plan input) {

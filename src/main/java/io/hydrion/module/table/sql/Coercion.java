@@ -12,9 +12,8 @@ import org.apache.calcite.sql.SqlCharStringLiteral;
 import org.apache.calcite.sql.SqlIdentifier;
 import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlNodeList;
-import org.apache.calcite.sql.parser.SqlParserPos;
-import org.apache.calcite.sql.SqlNumericLiteral;
 import org.apache.calcite.sql.fun.SqlCase;
+import org.apache.calcite.sql.parser.SqlParserPos;
 import org.apache.calcite.sql.type.SqlTypeName;
 import org.apache.calcite.sql.type.SqlTypeUtil;
 import org.apache.calcite.sql.validate.SqlValidator;
@@ -103,13 +102,14 @@ final class Coercion extends TypeCoercionImpl {
   }
 
   /** Marks a list after IN as the elements of an array. Calcite's copies keep only its position. */
-static SqlNodeList asArray(List<SqlNode> elements) {
-return new SqlNodeList(elements, SqlParserPos.QUOTED_ZERO);
-}
+  static SqlNodeList asArray(List<SqlNode> elements) {
+    return new SqlNodeList(elements, SqlParserPos.QUOTED_ZERO);
+  }
 
-/**
-* As in PostgreSQL, the values after IN that are not columns share one type with the left side,
-   * if there are several. That decides how a number beside a REAL, or the text of a time, is read. The elements of an array share a type only with each other.
+  /**
+   * As in PostgreSQL, the values after IN that are not columns share one type with the left side,
+   * if there are several. That decides how a number beside a REAL, or the text of a time, is read.
+   * The elements of an array share a type only with each other.
    */
   @Override
   public boolean inOperationCoercion(SqlCallBinding call) {
@@ -119,13 +119,21 @@ return new SqlNodeList(elements, SqlParserPos.QUOTED_ZERO);
       values.stream()
           .filter(value -> !(value instanceof SqlCharStringLiteral))
           .forEach(value -> types.add(validator.deriveType(call.getScope(), value)));
-      boolean isArray = list.getParserPosition().isQuoted() && list.getParserPosition().getLineNum() == 0;
-boolean isReal = types.getFirst().getSqlTypeName() == SqlTypeName.REAL;
-boolean areReals = isArray ? types.stream().skip(1).anyMatch(type -> type.getSqlTypeName() == SqlTypeName.REAL) : isReal;
+      boolean isArray =
+          list.getParserPosition().isQuoted() && list.getParserPosition().getLineNum() == 0;
+      boolean isReal = types.getFirst().getSqlTypeName() == SqlTypeName.REAL;
+      boolean areReals =
+          isArray
+              ? types.stream().skip(1).anyMatch(type -> type.getSqlTypeName() == SqlTypeName.REAL)
+              : isReal;
       RelDataType time = SqlTypes.widestTime(types);
       for (int i = 0; values.size() > 1 && i < list.size(); i++) {
         SqlNode value = list.get(i);
-        if (isReal && !(value instanceof SqlIdentifier) && SqlTypeUtil.isExactNumeric(validator.deriveType(call.getScope(), value))) { list.set(i, Operators.cast(value, areReals ? Type.F32 : Type.F64, value.getParserPosition()));
+        if (isReal
+            && !(value instanceof SqlIdentifier)
+            && SqlTypeUtil.isExactNumeric(validator.deriveType(call.getScope(), value))) {
+          list.set(
+              i, Operators.cast(value, areReals ? Type.F32 : Type.F64, value.getParserPosition()));
         } else if (time != null && value instanceof SqlCharStringLiteral) {
           list.set(i, Operators.cast(value, SqlTypes.of(time), value.getParserPosition()));
         }

@@ -1,12 +1,12 @@
 package io.hydrion.module.table.sql;
 
-import java.math.BigDecimal;
 import io.hydrion.module.table.data.DatePattern;
 import io.hydrion.module.table.data.ParsedTime;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Utf8;
 import io.hydrion.module.table.sql.text.TypeNames;
 import io.hydrion.util.Bytes;
+import java.math.BigDecimal;
 import java.text.CollationKey;
 import java.text.Collator;
 import java.time.Instant;
@@ -18,14 +18,14 @@ import org.apache.calcite.rex.RexBuilder;
 import org.apache.calcite.rex.RexLiteral;
 import org.apache.calcite.rex.RexNode;
 import org.apache.calcite.rex.RexUtil;
-import org.apache.calcite.sql.SqlCollation;
 import org.apache.calcite.sql.SqlCall;
+import org.apache.calcite.sql.SqlCollation;
 import org.apache.calcite.sql.SqlKind;
-import org.apache.calcite.sql.SqlUtil;
 import org.apache.calcite.sql.SqlLiteral;
-import org.apache.calcite.sql.SqlNumericLiteral;
 import org.apache.calcite.sql.SqlNode;
+import org.apache.calcite.sql.SqlNumericLiteral;
 import org.apache.calcite.sql.SqlUnknownLiteral;
+import org.apache.calcite.sql.SqlUtil;
 import org.apache.calcite.sql.parser.SqlParserPos;
 import org.apache.calcite.sql.type.SqlTypeName;
 import org.apache.calcite.sql.type.SqlTypeUtil;
@@ -83,43 +83,72 @@ final class Literals {
         position);
   }
 
-  /** Returns whether a number must be hidden from Calcite. It takes one with an exponent for a float, rounds a long one, and simplifies {@code x * 1.0} and {@code x + 0.0} to an x with fewer digits. */
-static boolean isMisread(SqlNumericLiteral literal, SqlNode parent) {
-BigDecimal number = literal.getValueAs(BigDecimal.class);
-if (!literal.isExact()) { return true; }
-if (literal.isInteger()) { return number.toBigInteger().bitLength() >= Long.SIZE; }
-return Math.max(number.precision(), number.scale()) > Type.MAX_PRECISION
-|| (parent.isA(SqlKind.BINARY_ARITHMETIC) && (number.signum() == 0 || number.compareTo(BigDecimal.ONE) == 0));
-}
+  /**
+   * Returns whether a number must be hidden from Calcite. It takes one with an exponent for a
+   * float, rounds a long one, and simplifies {@code x * 1.0} and {@code x + 0.0} to an x with fewer
+   * digits.
+   */
+  static boolean isMisread(SqlNumericLiteral literal, SqlNode parent) {
+    BigDecimal number = literal.getValueAs(BigDecimal.class);
+    if (!literal.isExact()) {
+      return true;
+    }
+    if (literal.isInteger()) {
+      return number.toBigInteger().bitLength() >= Long.SIZE;
+    }
+    return Math.max(number.precision(), number.scale()) > Type.MAX_PRECISION
+        || (parent.isA(SqlKind.BINARY_ARITHMETIC)
+            && (number.signum() == 0 || number.compareTo(BigDecimal.ONE) == 0));
+  }
 
-/** Returns a call that stands for a number. */
-static SqlNode hide(SqlNumericLiteral number) {
-SqlParserPos position = number.getParserPosition();
-return ScalarFunctions.createCall("$NUMERIC", position, List.of(SqlLiteral.createCharString(number.getValueAs(BigDecimal.class).toString(), position)));
-}
+  /** Returns a call that stands for a number. */
+  static SqlNode hide(SqlNumericLiteral number) {
+    SqlParserPos position = number.getParserPosition();
+    return ScalarFunctions.createCall(
+        "$NUMERIC",
+        position,
+        List.of(
+            SqlLiteral.createCharString(number.getValueAs(BigDecimal.class).toString(), position)));
+  }
 
-/** Hides numbers such as 1.50 in a column of VALUES that Calcite would pad to a common scale. */
-static void keepScales(SqlCall values) {
-List<SqlCall> rows = values.getOperandList().stream().filter(row -> row.getKind() == SqlKind.ROW).map(SqlCall.class::cast).toList();
-int width = rows.stream().mapToInt(SqlCall::operandCount).min().orElse(0);
-for (int i = 0; i < width; i++) {
-int column = i;
-boolean isMixed = rows.stream().<SqlNode>map(row -> row.operand(column)).filter(value -> !SqlUtil.isNullLiteral(value, false))
-.map(value -> value instanceof SqlNumericLiteral number && !isMisread(number, values) ? number.getValueAs(BigDecimal.class).scale() : -1).distinct().count() > 1;
-for (SqlCall row : rows) {
-if (isMixed && row.operand(i) instanceof SqlNumericLiteral number && endsInZero(number.getValueAs(BigDecimal.class))) {
-row.setOperand(i, hide(number));
-}
-}
-}
-}
+  /** Hides numbers such as 1.50 in a column of VALUES that Calcite would pad to a common scale. */
+  static void keepScales(SqlCall values) {
+    List<SqlCall> rows =
+        values.getOperandList().stream()
+            .filter(row -> row.getKind() == SqlKind.ROW)
+            .map(SqlCall.class::cast)
+            .toList();
+    int width = rows.stream().mapToInt(SqlCall::operandCount).min().orElse(0);
+    for (int i = 0; i < width; i++) {
+      int column = i;
+      boolean isMixed =
+          rows.stream()
+                  .<SqlNode>map(row -> row.operand(column))
+                  .filter(value -> !SqlUtil.isNullLiteral(value, false))
+                  .map(
+                      value ->
+                          value instanceof SqlNumericLiteral number && !isMisread(number, values)
+                              ? number.getValueAs(BigDecimal.class).scale()
+                              : -1)
+                  .distinct()
+                  .count()
+              > 1;
+      for (SqlCall row : rows) {
+        if (isMixed
+            && row.operand(i) instanceof SqlNumericLiteral number
+            && endsInZero(number.getValueAs(BigDecimal.class))) {
+          row.setOperand(i, hide(number));
+        }
+      }
+    }
+  }
 
-private static boolean endsInZero(BigDecimal number) {
-return number.scale() > Math.max(0, number.stripTrailingZeros().scale());
-}
+  private static boolean endsInZero(BigDecimal number) {
+    return number.scale() > Math.max(0, number.stripTrailingZeros().scale());
+  }
 
-/**
-* Returns an expression builder whose string literals compare in UTF-8 order. Java's UTF-16 order
+  /**
+   * Returns an expression builder whose string literals compare in UTF-8 order. Java's UTF-16 order
    * would put emoji before some letters.
    */
   static RexBuilder builder(SqlTypes types) {
@@ -140,9 +169,18 @@ return number.scale() > Math.max(0, number.stripTrailingZeros().scale());
                 || to == Operators.TIMESTAMPTZ
                 || (SqlTypeUtil.isCharacter(value.getType()) && SqlTypeUtil.isDatetime(type));
         // It would also pad a number with zeros, which hides how many it has of its own.
-boolean hasZeros = to == SqlTypeName.DECIMAL && value.getType().getPrecision() < SqlTypes.NUMERIC_PRECISION && value instanceof RexLiteral literal && literal.getValue() instanceof BigDecimal number && endsInZero(number) && type.getScale() != number.scale();
-return hasZeros || (needsSettings && from != to && !RexUtil.isNullLiteral(value, true))
-            ? makeCall(hasZeros ? types.of(Type.NUMERIC, type.isNullable()) : type, Operators.CAST, List.of(value))
+        boolean hasZeros =
+            to == SqlTypeName.DECIMAL
+                && value.getType().getPrecision() < SqlTypes.NUMERIC_PRECISION
+                && value instanceof RexLiteral literal
+                && literal.getValue() instanceof BigDecimal number
+                && endsInZero(number)
+                && type.getScale() != number.scale();
+        return hasZeros || (needsSettings && from != to && !RexUtil.isNullLiteral(value, true))
+            ? makeCall(
+                hasZeros ? types.of(Type.NUMERIC, type.isNullable()) : type,
+                Operators.CAST,
+                List.of(value))
             : super.makeCast(position, type, value, matchesNullability, isSafe, format);
       }
 

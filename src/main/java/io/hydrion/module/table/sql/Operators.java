@@ -8,7 +8,6 @@ import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.sql.text.TypeNames;
 import io.hydrion.util.Bytes;
-import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -30,7 +29,6 @@ import org.apache.calcite.sql.SqlIntervalQualifier;
 import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlLiteral;
 import org.apache.calcite.sql.SqlNode;
-import org.apache.calcite.sql.SqlNumericLiteral;
 import org.apache.calcite.sql.SqlOperator;
 import org.apache.calcite.sql.SqlOperatorBinding;
 import org.apache.calcite.sql.SqlOperatorTable;
@@ -406,7 +404,6 @@ final class Operators implements SqlOperatorTable {
       if (name != null) {
         call.setOperand(1, new SqlDataTypeSpec(name, type.getParserPosition()));
       }
-      
     }
     boolean hasUnit = DIFFERENCE.matcher(call.getOperator().getName()).matches();
     if (hasUnit) {
@@ -426,8 +423,8 @@ final class Operators implements SqlOperatorTable {
       return typeName(Type.NUMERIC, position);
     }
     // TINYINT keeps its name, because TRY_CAST must refuse it.
-Type known = written.equals("TINYINT") ? null : TypeNames.find(written);
-return known == null ? null : new SqlBasicTypeNameSpec(SqlTypes.name(known), position);
+    Type known = written.equals("TINYINT") ? null : TypeNames.find(written);
+    return known == null ? null : new SqlBasicTypeNameSpec(SqlTypes.name(known), position);
   }
 
   /** Whether a type is a NUMERIC or DECIMAL without a precision. */
@@ -463,9 +460,9 @@ return known == null ? null : new SqlBasicTypeNameSpec(SqlTypes.name(known), pos
    */
   static @Nullable SqlRexConvertlet convertlet(SqlCall call) {
     if (call.getOperator().getName().equals("SQRT")) {
-return StandardConvertletTable.INSTANCE::convertCall; // Calcite would make it a POWER
-}
-SqlRexConvertlet standard = StandardConvertletTable.INSTANCE.get(call);
+      return StandardConvertletTable.INSTANCE::convertCall; // Calcite would make it a POWER
+    }
+    SqlRexConvertlet standard = StandardConvertletTable.INSTANCE.get(call);
     if (standard == null || call.getKind() != SqlKind.CAST || call.operandCount() != 2) {
       return standard;
     }

@@ -12,8 +12,8 @@ import org.apache.calcite.sql.parser.babel.Token;
 final class PostgresSyntax {
   static final String ARRAY = "$ARRAY";
 
-/** Marks the list after IN that was written as {@code ARRAY[1, 2]}. */
-static final String ELEMENTS = "$ELEMENTS";
+  /** Marks the list after IN that was written as {@code ARRAY[1, 2]}. */
+  static final String ELEMENTS = "$ELEMENTS";
 
   private static final Pattern PLACEHOLDER = Pattern.compile("\\?|\\$\\d+");
 
@@ -153,11 +153,18 @@ static final String ELEMENTS = "$ELEMENTS";
     }
     List<Token> array = tokens.subList(3, tokens.size());
     if (remove(array, "ARRAY", "\\[")) {
-      array.stream().filter(token -> token.image.equals("]")).findFirst().ifPresent(end -> array.set(array.indexOf(end), Tokens.token(SqlBabelParserImpl.RPAREN, end)));
-Token name = Tokens.token(SqlBabelParserImpl.IDENTIFIER, sign);
-name.image = ELEMENTS;
-if (startsWith(array, "\\)")) { array.removeFirst(); } else {
-array.addAll(0, List.of(name, Tokens.token(SqlBabelParserImpl.LPAREN, sign))); }
+      array.stream()
+          .filter(token -> token.image.equals("]"))
+          .findFirst()
+          .ifPresent(
+              end -> array.set(array.indexOf(end), Tokens.token(SqlBabelParserImpl.RPAREN, end)));
+      Token name = Tokens.token(SqlBabelParserImpl.IDENTIFIER, sign);
+      name.image = ELEMENTS;
+      if (startsWith(array, "\\)")) {
+        array.removeFirst();
+      } else {
+        array.addAll(0, List.of(name, Tokens.token(SqlBabelParserImpl.LPAREN, sign)));
+      }
     } else {
       List<Token> cast = array.subList(1, array.size());
       String typeName = startsWith(cast, ARRAY_CAST) ? Bytes.upper(cast.get(1).image) : "";

@@ -1,9 +1,9 @@
 package io.hydrion.module.table.sql;
 
-import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
@@ -353,7 +353,8 @@ final class Relations {
               List.of(new Branch(input.column(call.filterArg), counted)),
               new Literal(counted.type(), null)));
     }
-    return Aggregates.call(call.getAggregation(), a, scalars.isExact(call.getType()), call.isDistinct(), order, input);
+    return Aggregates.call(
+        call.getAggregation(), a, scalars.isExact(call.getType()), call.isDistinct(), order, input);
   }
 
   // ---- windows
@@ -431,7 +432,14 @@ final class Relations {
           new WindowCall.Nth(a.getFirst(), count(a.getLast(), 1, input), call.ignoreNulls, frame);
       default ->
           new WindowCall.Running(
-              Aggregates.call(call.getOperator(), a, scalars.isExact(call.getType()), call.distinct, List.of(), input), frame);
+              Aggregates.call(
+                  call.getOperator(),
+                  a,
+                  scalars.isExact(call.getType()),
+                  call.distinct,
+                  List.of(),
+                  input),
+              frame);
     };
   }
 
@@ -476,7 +484,10 @@ final class Relations {
             ? inputs.get(column.getIndex())
             : offset instanceof RexLiteral constant ? Scalars.literal(constant) : null;
     if (!(by instanceof Literal distance)
-        || !((distance.value() instanceof byte[] bytes && by.type().isNumeric() ? Numerics.decode(bytes) : distance.value()) instanceof Number n)
+        || !((distance.value() instanceof byte[] bytes && by.type().isNumeric()
+                ? Numerics.decode(bytes)
+                : distance.value())
+            instanceof Number n)
         || n.doubleValue() < 0) {
       throw TableException.invalid("the bound of a frame is a constant that is not negative");
     }
@@ -621,9 +632,9 @@ final class Relations {
     List<Type> types = new ArrayList<>();
     for (int i = 0; i < names.size(); i++) {
       int column = i;
-Type type = SqlTypes.of(values.getRowType().getFieldList().get(i).getType());
-boolean hasNumber = values.getTuples().stream().anyMatch(row -> !row.get(column).isNull());
-types.add(type.isDecimal() && hasNumber ? Type.NUMERIC : type);
+      Type type = SqlTypes.of(values.getRowType().getFieldList().get(i).getType());
+      boolean hasNumber = values.getTuples().stream().anyMatch(row -> !row.get(column).isNull());
+      types.add(type.isDecimal() && hasNumber ? Type.NUMERIC : type);
       schema.nullable("c" + i, types.get(i));
     }
     Rows rows = new Rows(schema.build());

@@ -5,7 +5,6 @@ import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.TimeZones;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.util.Bytes;
-import java.math.BigDecimal;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -49,7 +48,10 @@ final class Rewrites {
   private Rewrites() {}
 
   /** Rewrites the direct children of a syntax node in place. */
-  static void partsOf(SqlNode parent) { if (parent.getKind() == SqlKind.VALUES) { Literals.keepScales((SqlCall) parent); }
+  static void partsOf(SqlNode parent) {
+    if (parent.getKind() == SqlKind.VALUES) {
+      Literals.keepScales((SqlCall) parent);
+    }
     replaceParts(parent, part -> rewrite(part, parent));
   }
 
@@ -109,7 +111,9 @@ final class Rewrites {
     if (node instanceof SqlUnknownLiteral literal) {
       return Literals.time(literal);
     }
-    if (node instanceof SqlNumericLiteral number && Literals.isMisread(number, parent)) { return Literals.hide(number); }
+    if (node instanceof SqlNumericLiteral number && Literals.isMisread(number, parent)) {
+      return Literals.hide(number);
+    }
     if (parent.getKind() == SqlKind.LIKE
         && node instanceof SqlCharStringLiteral text
         && (text.getValueAs(String.class).isEmpty()
@@ -276,10 +280,12 @@ final class Rewrites {
   }
 
   private static @Nullable SqlNode inArray(SqlBasicCall in, SqlNodeList list) {
-if (list.size() == 1 && list.getFirst() instanceof SqlBasicCall array && array.getOperator().getName().equals(PostgresSyntax.ELEMENTS)) {
-in.setOperand(1, Coercion.asArray(array.getOperandList()));
-return null;
-}
+    if (list.size() == 1
+        && list.getFirst() instanceof SqlBasicCall array
+        && array.getOperator().getName().equals(PostgresSyntax.ELEMENTS)) {
+      in.setOperand(1, Coercion.asArray(array.getOperandList()));
+      return null;
+    }
     if (list.size() != 1
         || !(list.getFirst() instanceof SqlBasicCall array)
         || !array.getOperator().getName().equals(PostgresSyntax.ARRAY)
@@ -414,7 +420,8 @@ return null;
       return Operators.EPOCH_OF_MINUS.createCall(position, ((SqlCall) from).getOperandList());
     }
     return isInterval(from)
-        ? SqlStdOperatorTable.MULTIPLY.createCall(position, length(from), SqlLiteral.createExactNumeric("0.000001", position))
+        ? SqlStdOperatorTable.MULTIPLY.createCall(
+            position, length(from), SqlLiteral.createExactNumeric("0.000001", position))
         : Operators.EXTRACT.createCall(
             position, SqlLiteral.createCharString("EPOCH", position), from);
   }

@@ -26,7 +26,6 @@ import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.module.table.sql.text.TypeNames;
 import io.hydrion.util.Bytes;
-import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -74,8 +73,6 @@ final class ScalarFunctions {
    */
   private record Row(@Nullable SqlOperator operator, InSession translation) {}
 
-  
-
   /** The scalar functions, by upper-case name. Not modified after class initialization. */
   private static final Map<String, Row> ROWS = new HashMap<>();
 
@@ -92,10 +89,10 @@ final class ScalarFunctions {
   private static void addNumbers() {
     standard("ROUND", ScalarFunctions::round);
     standard("ABS");
-for (Function function : List.of(Function.SQRT, Function.EXP, Function.LN, Function.LOG10)) {
-add(function, ScalarFunctions::inexactType, 1, DOUBLE);
-}
-add(Function.POWER, ScalarFunctions::inexactType, 2, DOUBLE, DOUBLE);
+    for (Function function : List.of(Function.SQRT, Function.EXP, Function.LN, Function.LOG10)) {
+      add(function, ScalarFunctions::inexactType, 1, DOUBLE);
+    }
+    add(Function.POWER, ScalarFunctions::inexactType, 2, DOUBLE, DOUBLE);
 
     add(Operators.REMAINDER, call(Function.MODULO));
     add(
@@ -246,7 +243,8 @@ add(Function.POWER, ScalarFunctions::inexactType, 2, DOUBLE, DOUBLE);
             "$IN_ARRAY", ReturnTypes.BOOLEAN_FORCE_NULLABLE, OperandTypes.ONE_OR_MORE),
         ScalarFunctions::inArray);
     add(
-        SqlBasicFunction.create("$NUMERIC", call -> Operators.type(call, Type.NUMERIC), OperandTypes.ANY)
+        SqlBasicFunction.create(
+                "$NUMERIC", call -> Operators.type(call, Type.NUMERIC), OperandTypes.ANY)
             .withOperandTypeInference(Operators.parameters(List.of(SqlTypeName.DECIMAL))),
         (a, settings) -> SqlCasts.cast(a.getFirst(), Type.NUMERIC, settings));
   }
@@ -341,10 +339,11 @@ add(Function.POWER, ScalarFunctions::inexactType, 2, DOUBLE, DOUBLE);
   }
 
   /** Returns the type of a rounded result: NUMERIC if it comes from decimals, and otherwise F64. */
-private static RelDataType inexactType(SqlOperatorBinding call) {
-SqlTypes types = (SqlTypes) call.getTypeFactory();
-return types.of(types.numericOf(call.collectOperandTypes()) == null ? Type.F64 : Type.NUMERIC, true);
-}
+  private static RelDataType inexactType(SqlOperatorBinding call) {
+    SqlTypes types = (SqlTypes) call.getTypeFactory();
+    return types.of(
+        types.numericOf(call.collectOperandTypes()) == null ? Type.F64 : Type.NUMERIC, true);
+  }
 
   /** Creates the syntax node for a call of a registered function. */
   static SqlNode createCall(String name, SqlParserPos position, List<SqlNode> arguments) {
@@ -382,11 +381,12 @@ return types.of(types.numericOf(call.collectOperandTypes()) == null ? Type.F64 :
   }
 
   /** Translates ROUND. With a number of digits, it takes an integer as a decimal. */
-private static Expression round(List<Expression> a) {
-return a.size() == 2 && a.getFirst().type().isInteger()
-? Expressions.call(Function.ROUND, Expressions.cast(a.getFirst(), Type.NUMERIC), a.getLast())
-: Expressions.call(Function.ROUND, a);
-}
+  private static Expression round(List<Expression> a) {
+    return a.size() == 2 && a.getFirst().type().isInteger()
+        ? Expressions.call(
+            Function.ROUND, Expressions.cast(a.getFirst(), Type.NUMERIC), a.getLast())
+        : Expressions.call(Function.ROUND, a);
+  }
 
   /** Where a function has no variant for a DATE, PostgreSQL takes it for a TIMESTAMPTZ. */
   private static Expression instantIfDate(Expression time, TimeSettings settings) {
@@ -463,8 +463,7 @@ return a.size() == 2 && a.getFirst().type().isInteger()
         name instanceof Literal constant && constant.value() instanceof byte[] text
             ? Bytes.string(text)
             : "";
-    Type type =
-        word.matches("NUMERIC|DECIMAL") ? Type.NUMERIC : TypeNames.find(word);
+    Type type = word.matches("NUMERIC|DECIMAL") ? Type.NUMERIC : TypeNames.find(word);
     return type == null || type.equals(Type.TEXT) ? tested : type;
   }
 
@@ -508,16 +507,25 @@ return a.size() == 2 && a.getFirst().type().isInteger()
 
   /** Translates {@code LOG(base, x)}, and {@code LOG(x)}, which uses base 10. */
   private static Expression log(List<Expression> a) {
-    return a.size() == 1 ? Expressions.call(Function.LOG10, a) : Expressions.call(Function.LOG, a.stream().map(e -> e.type().isInteger() ? Expressions.cast(e, Type.NUMERIC) : e).toList()); }
+    return a.size() == 1
+        ? Expressions.call(Function.LOG10, a)
+        : Expressions.call(
+            Function.LOG,
+            a.stream()
+                .map(e -> e.type().isInteger() ? Expressions.cast(e, Type.NUMERIC) : e)
+                .toList());
+  }
 
   /** Rounds towards zero, to a number of digits after the point, which for a float is constant. */
   private static Expression trunc(List<Expression> a) {
     Expression value = Expressions.repeated(a.getFirst());
     Expression digits = a.size() == 1 ? Expressions.literal(0) : Rewriter.fold(a.get(1));
-if (!value.type().isFloat()) {
-return value.type().isInteger() && a.size() == 1 ? value : Expressions.call(Function.TRUNC, Expressions.cast(value, Type.NUMERIC), digits);
-}
-if (!(digits instanceof Literal constant)
+    if (!value.type().isFloat()) {
+      return value.type().isInteger() && a.size() == 1
+          ? value
+          : Expressions.call(Function.TRUNC, Expressions.cast(value, Type.NUMERIC), digits);
+    }
+    if (!(digits instanceof Literal constant)
         || !constant.type().isInteger()
         || !(constant.value() instanceof Long n)
         || n < 0
@@ -526,24 +534,24 @@ if (!(digits instanceof Literal constant)
           "TRUNC needs a constant number of digits, 0 to %d", Type.MAX_PRECISION);
     }
     Expression factor = Expressions.literal(Decimals.power(n.intValue()));
-      Expression scaled = Expressions.call(Function.MULTIPLY, value, factor);
-      // Leave values above 2^52 unchanged: they have no fractional part, and scaling them might
-      // overflow.
-      Expression size = Expressions.call(Function.ABS, value);
-      Expression isWhole =
-          Expressions.compare(Comparison.GREATER, size, Expressions.literal(0x1p52));
-      Expression isNegative = Expressions.compare(Comparison.LESS, value, Expressions.literal(0));
-      Expression whole =
-          Expressions.choose(
-              List.of(new Branch(isNegative, Expressions.call(Function.CEIL, scaled))),
-              Expressions.call(Function.FLOOR, scaled));
-      // 0.29 has no digits to drop, although 0.29 * 100 is less than 29.
-      Expression rounded =
-          Expressions.call(Function.DIVIDE, Expressions.call(Function.ROUND_EVEN, scaled), factor);
-      Expression isKept =
-          n == 0 ? isWhole : Expressions.or(isWhole, Expressions.equal(rounded, value));
-      return Expressions.choose(
-          List.of(new Branch(isKept, value)), Expressions.call(Function.DIVIDE, whole, factor)); }
+    Expression scaled = Expressions.call(Function.MULTIPLY, value, factor);
+    // Leave values above 2^52 unchanged: they have no fractional part, and scaling them might
+    // overflow.
+    Expression size = Expressions.call(Function.ABS, value);
+    Expression isWhole = Expressions.compare(Comparison.GREATER, size, Expressions.literal(0x1p52));
+    Expression isNegative = Expressions.compare(Comparison.LESS, value, Expressions.literal(0));
+    Expression whole =
+        Expressions.choose(
+            List.of(new Branch(isNegative, Expressions.call(Function.CEIL, scaled))),
+            Expressions.call(Function.FLOOR, scaled));
+    // 0.29 has no digits to drop, although 0.29 * 100 is less than 29.
+    Expression rounded =
+        Expressions.call(Function.DIVIDE, Expressions.call(Function.ROUND_EVEN, scaled), factor);
+    Expression isKept =
+        n == 0 ? isWhole : Expressions.or(isWhole, Expressions.equal(rounded, value));
+    return Expressions.choose(
+        List.of(new Branch(isKept, value)), Expressions.call(Function.DIVIDE, whole, factor));
+  }
 
   /**
    * Translates CONCAT_WS by prefixing each non-NULL value with the separator, and then removing the

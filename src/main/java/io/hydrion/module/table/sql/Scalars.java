@@ -1,8 +1,8 @@
 package io.hydrion.module.table.sql;
 
 import io.hydrion.module.table.data.Casts;
-import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.Comparison;
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.TimeSettings;
@@ -145,11 +145,11 @@ final class Scalars {
           (Literal) Expressions.cast(Expressions.literal(value(literal, Double.class)), type);
       case F64 -> Expressions.literal(value(literal, Double.class));
       case DECIMAL, NUMERIC -> {
-// Calcite has padded a number that it has converted to NUMERIC.
-BigDecimal number = value(literal, BigDecimal.class);
-yield Expressions.literal(type.equals(Type.NUMERIC) ? number.stripTrailingZeros() : number);
-}
-case TIMESTAMPTZ -> throw unsupported(literal.toString());
+        // Calcite has padded a number that it has converted to NUMERIC.
+        BigDecimal number = value(literal, BigDecimal.class);
+        yield Expressions.literal(type.equals(Type.NUMERIC) ? number.stripTrailingZeros() : number);
+      }
+      case TIMESTAMPTZ -> throw unsupported(literal.toString());
       case DATE -> new Literal(type, (long) value(literal, Integer.class));
       case TIMESTAMP -> Expressions.literal(type, value(literal, TimestampString.class).toString());
       case TEXT -> Expressions.literal(value(literal, String.class));
@@ -235,19 +235,29 @@ case TIMESTAMPTZ -> throw unsupported(literal.toString());
     }
     boolean isChain = call.getOperator().equals(SqlStdOperatorTable.CONCAT);
     List<Expression> arguments = all(isChain ? chain(call) : call.getOperands(), columns);
-    Expression result = inDialect(call.getOperator(), call.getType(), arguments, a -> apply(call, a));
-// The engine computes all integers in 64 bits.
-return call.getType().getSqlTypeName() == SqlTypeName.SMALLINT && parameters.dialect() == null && result instanceof Expression.Call ? Expressions.cast(result, Type.I16) : result; }
+    Expression result =
+        inDialect(call.getOperator(), call.getType(), arguments, a -> apply(call, a));
+    // The engine computes all integers in 64 bits.
+    return call.getType().getSqlTypeName() == SqlTypeName.SMALLINT
+            && parameters.dialect() == null
+            && result instanceof Expression.Call
+        ? Expressions.cast(result, Type.I16)
+        : result;
+  }
 
-/** Returns our type for one of Calcite's. Earlier dialects take a SMALLINT for an INTEGER. */
-private Type typeOf(RelDataType type) {
-return type.getSqlTypeName() == SqlTypeName.SMALLINT && parameters.dialect() != null ? Type.I32 : SqlTypes.of(type);
-}
+  /** Returns our type for one of Calcite's. Earlier dialects take a SMALLINT for an INTEGER. */
+  private Type typeOf(RelDataType type) {
+    return type.getSqlTypeName() == SqlTypeName.SMALLINT && parameters.dialect() != null
+        ? Type.I32
+        : SqlTypes.of(type);
+  }
 
-/** Returns whether an aggregate of a type is computed as a NUMERIC. Earlier dialects use 64 bits. */
-boolean isExact(RelDataType result) {
-return SqlTypeUtil.isDecimal(result) && parameters.dialect() == null;
-}
+  /**
+   * Returns whether an aggregate of a type is computed as a NUMERIC. Earlier dialects use 64 bits.
+   */
+  boolean isExact(RelDataType result) {
+    return SqlTypeUtil.isDecimal(result) && parameters.dialect() == null;
+  }
 
   /** Translates a call as the statement's dialect does. */
   Expression inDialect(
@@ -315,7 +325,8 @@ return SqlTypeUtil.isDecimal(result) && parameters.dialect() == null;
     }
     return SqlTypeUtil.isIntType(call.getType())
         ? Expressions.call(Function.QUOTIENT, a)
-        : Expressions.call(Function.DIVIDE, Expressions.cast(a.getFirst(), Type.NUMERIC), a.getLast());
+        : Expressions.call(
+            Function.DIVIDE, Expressions.cast(a.getFirst(), Type.NUMERIC), a.getLast());
   }
 
   /**
@@ -419,19 +430,22 @@ return SqlTypeUtil.isDecimal(result) && parameters.dialect() == null;
     return Expressions.choose(branches, a.getLast());
   }
 
-  /** Translates a cast that Calcite has added. It is meant to widen, so it is skipped if the value, whose actual type Calcite may not know, could lose digits. */
-private Expression cast(RexCall call, Expression value) {
-Type type = typeOf(call.getType());
-Type from = value.type();
-if (!type.isNumber() || !from.isNumber()) {
-return SqlCasts.cast(value, type, settings);
-} else if (type.isDecimal()) {
-boolean isInteger = SqlTypeUtil.isIntType(call.getOperands().getFirst().getType());
-return isInteger && from.isInteger() ? Expressions.cast(value, Type.NUMERIC) : value;
-}
-boolean widens = type.isFloat() ? !from.equals(Type.F64) : Casts.isLossless(from, type);
-return widens ? Expressions.cast(value, type) : value;
-}
+  /**
+   * Translates a cast that Calcite has added. It is meant to widen, so it is skipped if the value,
+   * whose actual type Calcite may not know, could lose digits.
+   */
+  private Expression cast(RexCall call, Expression value) {
+    Type type = typeOf(call.getType());
+    Type from = value.type();
+    if (!type.isNumber() || !from.isNumber()) {
+      return SqlCasts.cast(value, type, settings);
+    } else if (type.isDecimal()) {
+      boolean isInteger = SqlTypeUtil.isIntType(call.getOperands().getFirst().getType());
+      return isInteger && from.isInteger() ? Expressions.cast(value, Type.NUMERIC) : value;
+    }
+    boolean widens = type.isFloat() ? !from.equals(Type.F64) : Casts.isLossless(from, type);
+    return widens ? Expressions.cast(value, type) : value;
+  }
 
   /**
    * Translates TRY_CAST, rejecting target types that tables lack. An ordinary cast uses the closest

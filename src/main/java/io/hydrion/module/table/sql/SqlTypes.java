@@ -30,7 +30,7 @@ final class SqlTypes extends SqlTypeFactoryImpl {
   private static final int COLUMNS_MAX = 1_000_000;
 
   /** Calcite sees a NUMERIC as a decimal with more digits than a type may declare. */
-static final int NUMERIC_PRECISION = Numerics.DIGITS_MAX + 1;
+  static final int NUMERIC_PRECISION = Numerics.DIGITS_MAX + 1;
 
   static final int NUMERIC_SCALE = 20;
 
@@ -88,23 +88,27 @@ static final int NUMERIC_PRECISION = Numerics.DIGITS_MAX + 1;
         case TINYINT, SMALLINT, INTEGER -> ((SqlTypes) types).of(Type.I64, argument.isNullable());
         case BIGINT -> ((SqlTypes) types).wholeDecimal(argument.isNullable());
         case DECIMAL -> ((SqlTypes) types).of(Type.NUMERIC, argument.isNullable());
-default -> argument; }; }
+        default -> argument;
+      };
+    }
 
-@Override
-public @Nullable RelDataType deriveDecimalPlusType(RelDataTypeFactory types, RelDataType a, RelDataType b) {
-return ((SqlTypes) types).numericOf(List.of(a, b));
-}
+    @Override
+    public @Nullable RelDataType deriveDecimalPlusType(
+        RelDataTypeFactory types, RelDataType a, RelDataType b) {
+      return ((SqlTypes) types).numericOf(List.of(a, b));
+    }
 
-@Override
-public @Nullable RelDataType deriveDecimalMultiplyType(RelDataTypeFactory types, RelDataType a, RelDataType b) {
-return ((SqlTypes) types).numericOf(List.of(a, b));
-}
+    @Override
+    public @Nullable RelDataType deriveDecimalMultiplyType(
+        RelDataTypeFactory types, RelDataType a, RelDataType b) {
+      return ((SqlTypes) types).numericOf(List.of(a, b));
+    }
 
-@Override
-public @Nullable RelDataType deriveDecimalDivideType(RelDataTypeFactory types, RelDataType a, RelDataType b) {
-return ((SqlTypes) types).numericOf(List.of(a, b));
-}
-
+    @Override
+    public @Nullable RelDataType deriveDecimalDivideType(
+        RelDataTypeFactory types, RelDataType a, RelDataType b) {
+      return ((SqlTypes) types).numericOf(List.of(a, b));
+    }
 
     @Override
     public RelDataType deriveAvgAggType(RelDataTypeFactory types, RelDataType argument) {
@@ -140,12 +144,17 @@ return ((SqlTypes) types).numericOf(List.of(a, b));
   }
 
   /** Returns NUMERIC if all types are exact and one is a decimal, and otherwise null. */
-@Nullable RelDataType numericOf(List<RelDataType> types) {
-return types.stream().allMatch(SqlTypeUtil::isExactNumeric) && types.stream().anyMatch(SqlTypeUtil::isDecimal)
-? of(Type.NUMERIC, types.stream().anyMatch(RelDataType::isNullable)) : null;
-}
+  @Nullable RelDataType numericOf(List<RelDataType> types) {
+    return types.stream().allMatch(SqlTypeUtil::isExactNumeric)
+            && types.stream().anyMatch(SqlTypeUtil::isDecimal)
+        ? of(Type.NUMERIC, types.stream().anyMatch(RelDataType::isNullable))
+        : null;
+  }
 
-/** Finds the common type as PostgreSQL does for times, for decimals of different scales, and for a REAL beside exact numbers. */
+  /**
+   * Finds the common type as PostgreSQL does for times, for decimals of different scales, and for a
+   * REAL beside exact numbers.
+   */
   @Override
   public @Nullable RelDataType leastRestrictive(List<RelDataType> types, SqlTypeMappingRule rule) {
     List<RelDataType> known = types.stream().filter(type -> !SqlTypeUtil.isNull(type)).toList();
@@ -156,9 +165,10 @@ return types.stream().allMatch(SqlTypeUtil::isExactNumeric) && types.stream().an
                 && inexact.stream().allMatch(type -> type.getSqlTypeName() == SqlTypeName.REAL)
             ? inexact.getFirst()
             : widestTime(known);
-if (common == null && known.stream().anyMatch(type -> type.getScale() != known.getFirst().getScale())) {
-common = numericOf(known);
-}
+    if (common == null
+        && known.stream().anyMatch(type -> type.getScale() != known.getFirst().getScale())) {
+      common = numericOf(known);
+    }
     return common == null
         ? super.leastRestrictive(types, rule)
         : createTypeWithNullability(common, types.stream().anyMatch(RelDataType::isNullable));
@@ -203,7 +213,8 @@ common = numericOf(known);
   }
 
   RelDataType of(Type type, boolean nullable) {
-    RelDataType sql = type.precision() > 0
+    RelDataType sql =
+        type.precision() > 0
             ? createSqlType(SqlTypeName.DECIMAL, type.precision(), type.scale())
             : type.equals(Type.NUMERIC)
                 ? createSqlType(SqlTypeName.DECIMAL, NUMERIC_PRECISION, NUMERIC_SCALE)
@@ -214,7 +225,8 @@ common = numericOf(known);
   static SqlTypeName name(Type type) {
     return switch (type.kind()) {
       case BOOL -> SqlTypeName.BOOLEAN;
-      case I16 -> SqlTypeName.SMALLINT; case I32 -> SqlTypeName.INTEGER;
+      case I16 -> SqlTypeName.SMALLINT;
+      case I32 -> SqlTypeName.INTEGER;
       case I64 -> SqlTypeName.BIGINT;
       case F32 -> SqlTypeName.REAL;
       case F64 -> SqlTypeName.DOUBLE;
@@ -235,7 +247,8 @@ common = numericOf(known);
     }
     return switch (name) {
       case BOOLEAN -> Type.BOOL;
-      case SMALLINT -> Type.I16; case TINYINT, INTEGER -> Type.I32;
+      case SMALLINT -> Type.I16;
+      case TINYINT, INTEGER -> Type.I32;
       case BIGINT -> Type.I64;
       case REAL -> Type.F32;
       case FLOAT, DOUBLE -> Type.F64;
@@ -250,6 +263,8 @@ common = numericOf(known);
   }
 
   private static Type decimal(RelDataType type) {
-return type.getPrecision() >= NUMERIC_PRECISION ? Type.NUMERIC : Type.decimal(Math.max(type.getPrecision(), type.getScale()), type.getScale());
-}
+    return type.getPrecision() >= NUMERIC_PRECISION
+        ? Type.NUMERIC
+        : Type.decimal(Math.max(type.getPrecision(), type.getScale()), type.getScale());
+  }
 }

@@ -1,9 +1,7 @@
 package io.hydrion.module.table.sql;
 
-import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.TableException;
-import io.hydrion.module.table.sql.text.Parameters;
-import java.math.BigDecimal;
+import io.hydrion.module.table.data.Type;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
@@ -71,7 +69,7 @@ final class SupportedSyntax {
         }
       }
       case SqlOrderBy sorted -> sorted.orderList.forEach(SupportedSyntax::checkPosition);
-      
+
       case SqlWith with -> checkNames(with);
       case SqlWindow window -> refuseIf(!window.isAllowPartial(), "DISALLOW PARTIAL");
       case SqlBasicCall call ->
@@ -83,8 +81,6 @@ final class SupportedSyntax {
     }
   }
 
-  
-
   /** Checks the options of a CAST or TRY_CAST as it was written. */
   static void checkCast(SqlCall cast) {
     refuseIf(cast.operandCount() > 2, "CAST ... FORMAT");
@@ -92,10 +88,17 @@ final class SupportedSyntax {
         && spec.getTypeNameSpec() instanceof SqlBasicTypeNameSpec type) {
       // PostgreSQL pads a CHAR with spaces, and ignores them in comparisons.
       refuseIf(type.getTypeName().getSimple().equals("CHAR"), "CHAR");
-      if (type.getTypeName().getSimple().equals("DECIMAL") && type.getPrecision() != RelDataType.PRECISION_NOT_SPECIFIED && !(type.getPrecision() == SqlTypes.NUMERIC_PRECISION && type.getScale() == SqlTypes.NUMERIC_SCALE)) {
-Type.decimal(type.getPrecision(), type.getScale() == RelDataType.SCALE_NOT_SPECIFIED ? 0 : type.getScale()); // checks the digits
-}
-refuseIf(type.getCharSetName() != null, "CHARACTER SET");
+      if (type.getTypeName().getSimple().equals("DECIMAL")
+          && type.getPrecision() != RelDataType.PRECISION_NOT_SPECIFIED
+          && !(type.getPrecision() == SqlTypes.NUMERIC_PRECISION
+              && type.getScale() == SqlTypes.NUMERIC_SCALE)) {
+        Type.decimal(
+            type.getPrecision(),
+            type.getScale() == RelDataType.SCALE_NOT_SPECIFIED
+                ? 0
+                : type.getScale()); // checks the digits
+      }
+      refuseIf(type.getCharSetName() != null, "CHARACTER SET");
       refuseIf(
           type.getTypeName().getSimple().equals("TIMESTAMP")
               && type.getPrecision() != RelDataType.PRECISION_NOT_SPECIFIED

@@ -1,7 +1,6 @@
 package io.hydrion.module.table.sql;
 
 import io.hydrion.module.table.data.Numerics;
-import io.hydrion.module.table.expression.RowFunction;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.TimeSettings;
 import io.hydrion.module.table.data.Times;
@@ -11,6 +10,7 @@ import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.Function;
 import io.hydrion.module.table.expression.Rewriter;
+import io.hydrion.module.table.expression.RowFunction;
 import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.util.Bytes;
 import java.math.BigDecimal;
@@ -28,16 +28,24 @@ final class TimeFunctions {
   private static final Literal FIRST_BUCKET = Expressions.literal(Type.TIMESTAMP, "2000-01-03");
 
   /** Checks that a decimal, such as a sum, has no fraction. */
-private static final RowFunction WHOLE = new RowFunction("WHOLE", Type.NUMERIC, List.of(Type.NUMERIC), a -> {
-if (!(a.numeric(0) instanceof BigDecimal number) || number.stripTrailingZeros().scale() > 0) { throw notWhole(); }
-return Numerics.encode(number);
-});
+  private static final RowFunction WHOLE =
+      new RowFunction(
+          "WHOLE",
+          Type.NUMERIC,
+          List.of(Type.NUMERIC),
+          a -> {
+            if (!(a.numeric(0) instanceof BigDecimal number)
+                || number.stripTrailingZeros().scale() > 0) {
+              throw notWhole();
+            }
+            return Numerics.encode(number);
+          });
 
-private TimeFunctions() {}
+  private TimeFunctions() {}
 
-private static TableException notWhole() {
-return TableException.invalid("a time can only be shifted by a whole number of units");
-}
+  private static TableException notWhole() {
+    return TableException.invalid("a time can only be shifted by a whole number of units");
+  }
 
   static TableException misplacedInterval() {
     return TableException.invalid(
@@ -98,7 +106,9 @@ return TableException.invalid("a time can only be shifted by a whole number of u
   static Expression extract(String unit, Expression time, ZoneId zone) {
     if (unit.equals("EPOCH")) {
       Literal epoch = new Literal(Type.TIMESTAMP, 0L);
-return time.type().equals(Type.DATE) ? Expressions.cast(difference("SECOND", epoch, time), Type.NUMERIC) : seconds(difference("MICROSECOND", epoch, inUtc(time)));
+      return time.type().equals(Type.DATE)
+          ? Expressions.cast(difference("SECOND", epoch, time), Type.NUMERIC)
+          : seconds(difference("MICROSECOND", epoch, inUtc(time)));
     }
     Expression local = SqlCasts.toLocal(time, zone);
     return switch (unit) {
@@ -121,7 +131,8 @@ return time.type().equals(Type.DATE) ? Expressions.cast(difference("SECOND", epo
   }
 
   private static Expression seconds(Expression micros) {
-    return Expressions.call(Function.MULTIPLY, micros, Expressions.literal(BigDecimal.valueOf(1, 6)));
+    return Expressions.call(
+        Function.MULTIPLY, micros, Expressions.literal(BigDecimal.valueOf(1, 6)));
   }
 
   /** Returns a field of a DATE or TIMESTAMP as an integer. */
@@ -173,7 +184,8 @@ return time.type().equals(Type.DATE) ? Expressions.cast(difference("SECOND", epo
   }
 
   private static boolean isWhole(Expression number) {
-    if (number instanceof Expression.Cast cast && (cast.type().isFloat() || cast.type().isNumeric())) {
+    if (number instanceof Expression.Cast cast
+        && (cast.type().isFloat() || cast.type().isNumeric())) {
       return isWhole(cast.value());
     }
     if (number instanceof Expression.Call call && call.function() == Function.MULTIPLY) {
@@ -207,8 +219,10 @@ return time.type().equals(Type.DATE) ? Expressions.cast(difference("SECOND", epo
 
   private static Expression add(String unit, Expression amount, Expression time) {
     boolean isWhole = isWhole(amount);
-if (!isWhole && !amount.type().isDecimal()) { throw notWhole(); }
-Expression count = Expressions.cast(isWhole ? amount : WHOLE.call(amount), Type.I64);
+    if (!isWhole && !amount.type().isDecimal()) {
+      throw notWhole();
+    }
+    Expression count = Expressions.cast(isWhole ? amount : WHOLE.call(amount), Type.I64);
     if (months(unit) > 0) {
       return Expressions.call(
           Function.ADD_MONTHS, time, with(Function.MULTIPLY, count, months(unit)));

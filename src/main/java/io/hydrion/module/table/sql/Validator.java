@@ -61,8 +61,7 @@ final class Validator extends SqlValidatorImpl {
    */
   private static final Pattern TAKES_FLOAT = Pattern.compile("(?i)FLOOR|CEIL|ROUND|TRUNC|SIGN");
 
-  private static final Pattern TAKES_NUMBERS =
-      Pattern.compile("(?i)ABS|SIGN|FLOOR|CEIL|-");
+  private static final Pattern TAKES_NUMBERS = Pattern.compile("(?i)ABS|SIGN|FLOOR|CEIL|-");
 
   /** The type that the client has declared for each placeholder. */
   private final IntFunction<@Nullable Type> declared;
@@ -110,10 +109,18 @@ final class Validator extends SqlValidatorImpl {
 
   /** Makes the integer argument of a function a float, or a decimal if the digits are given too. */
   private void widenInteger(SqlValidatorScope scope, SqlBasicCall call) {
-    if (call.operandCount() == 2 && call.getOperator().getName().equalsIgnoreCase("ROUND") && deriveType(scope, call.operand(1)).getSqlTypeName() == SqlTypeName.SMALLINT) {
-call.setOperand(1, Operators.cast(call.operand(1), Type.I32, call.getParserPosition())); // Calcite takes only an INTEGER
-}
-SqlNode value = call.operand(0); if (SqlTypeUtil.isIntType(deriveType(scope, value))) {
+    if (call.operandCount() == 2
+        && call.getOperator().getName().equalsIgnoreCase("ROUND")
+        && deriveType(scope, call.operand(1)).getSqlTypeName() == SqlTypeName.SMALLINT) {
+      call.setOperand(
+          1,
+          Operators.cast(
+              call.operand(1),
+              Type.I32,
+              call.getParserPosition())); // Calcite takes only an INTEGER
+    }
+    SqlNode value = call.operand(0);
+    if (SqlTypeUtil.isIntType(deriveType(scope, value))) {
       SqlParserPos position = call.getParserPosition();
       call.setOperand(
           0,
@@ -196,8 +203,7 @@ SqlNode value = call.operand(0); if (SqlTypeUtil.isIntType(deriveType(scope, val
           () -> types.of(Type.I32, true));
     } else if (node instanceof SqlCall call
         && TAKES_NUMBERS.matcher(call.getOperator().getName()).matches()) {
-      inferAll(
-          scope, call.getOperandList(), () -> types.of(Type.NUMERIC, true));
+      inferAll(scope, call.getOperandList(), () -> types.of(Type.NUMERIC, true));
     }
   }
 

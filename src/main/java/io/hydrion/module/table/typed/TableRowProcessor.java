@@ -166,7 +166,8 @@ public final class TableRowProcessor extends AbstractProcessor {
         if (digits == null) {
           throw TableException.invalid("'%s' needs @TableRow.Decimal", component);
         }
-        yield Bytes.lower(Type.decimal(digits.precision(), digits.scale()).toString()).replace("numeric", "decimal");
+        yield Bytes.lower(Type.decimal(digits.precision(), digits.scale()).toString())
+            .replace("numeric", "decimal");
       }
       default -> throw TableException.invalid("'%s' has a type that tables don't have", component);
     };

@@ -1,6 +1,5 @@
 package io.hydrion.module.table.typed;
 
-import io.hydrion.module.table.data.Type;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 

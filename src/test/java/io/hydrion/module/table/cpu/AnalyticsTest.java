@@ -87,13 +87,12 @@ class AnalyticsTest {
   }
 
   @Test
-  void sumOfAFrame_failsOnlyIfItIsOutOfRange() {
+  void sumOfAFrame_mayExceed64Bits() {
     String sql =
         "SELECT MAX(s) FROM (SELECT SUM(9000000000000000000 * (1 - id % 2 * 2)) OVER (ORDER BY id"
             + " %s ROWS 1 PRECEDING) AS s FROM t WHERE id < 9)";
     assertThat(rows(sql.replace("%s", ""), Query.unlimited())).containsExactly("9.000000e+18|");
-    assertThatThrownBy(() -> rows(sql.replace("%s", "% 2"), Query.unlimited()))
-        .hasMessageContaining("out of range");
+    assertThat(rows(sql.replace("%s", "% 2"), Query.unlimited())).containsExactly("1.800000e+19|");
   }
 
   @ParameterizedTest

@@ -57,7 +57,7 @@ class ExpressionParserTest {
         "1 + 2 * 3 | 7",
         "(1 + 2) * -n | -21",
         "price * (1 - 0.1) | 11.250",
-        "price / 5 | 2.5",
+        "price / 5 | 2.5000000000000000",
         "n % 4 = 3 AND NOT n > 7 | true",
         "none = 1 OR n = 7 | true",
         "none = 1 OR n = 8 | NULL",

@@ -13,6 +13,7 @@ import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
@@ -203,7 +204,42 @@ class ArrowTest {
       }
     }
     assertThat(TestFiles.csv(TestFiles.open(out.toByteArray())))
-        .isEqualTo("u,d\n18446744073709551615,-123.25\n,\n");
+        .isEqualTo("u,d\n18446744073709551615,-123.250000000000000000\n,\n");
+  }
+
+  @Test
+  void numerics_areWrittenAsDecimalsThatHoldThemAll() throws IOException {
+    Schema schema =
+        Schema.builder()
+            .nullable("n", Type.NUMERIC)
+            .column("wide", Type.NUMERIC)
+            .column("s", Type.I16)
+            .build();
+    String wide = "-" + "9".repeat(75);
+    Rows rows =
+        new Rows(schema)
+            .addTexts(null, Bytes.of(wide), Bytes.of("-32768"))
+            .addTexts(Bytes.of("-1.5"), Bytes.of("0.5"), Bytes.of("1"))
+            .addTexts(Bytes.of("0.125"), Bytes.of("0"), Bytes.of("2"));
+    try (BufferAllocator allocator = new RootAllocator();
+        ArrowStreamReader in =
+            new ArrowStreamReader(new ByteArrayInputStream(written(rows)), allocator)) {
+      in.loadNextBatch();
+      assertThat(in.getVectorSchemaRoot().contentToTSVString().lines())
+          .containsExactly(
+              "n\twide\ts", "null\t" + wide + ".0\t-32768", "-1.500\t0.5\t1", "0.125\t0.0\t2");
+    }
+    rows.addTexts(Bytes.of("1"), Bytes.of("0.25"), Bytes.of("3"));
+    assertThatThrownBy(() -> written(rows)).hasMessageContaining("more than Arrow's 76 digits");
+  }
+
+  private static byte[] written(Rows rows) throws IOException {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    ArrowWriter.write(
+        CpuEngine.execute(
+            new Plan.Scan("t", Table.empty(rows.schema()).with(rows)), Query.unlimited()),
+        out);
+    return out.toByteArray();
   }
 
   /** Returns an Arrow file of two batches, each with dictionary-encoded and plain text columns. */

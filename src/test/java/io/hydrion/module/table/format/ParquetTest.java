@@ -97,13 +97,12 @@ class ParquetTest {
       delimiter = '>',
       textBlock =
           """
-          i::UBIGINT                  > I64           > 2
-          i::UBIGINT << 62            > TEXT          > 9223372036854775808
-          (i * 1e18)::DECIMAL(30,0)   > I64           > 2000000000000000000
-          (i * -1e20)::DECIMAL(30,0)  > TEXT          > -200000000000000000000
-          (i * 1.23)::DECIMAL(38,2)   > DECIMAL(18,2) > 2.46
-          (i * 1.23)::DECIMAL(38,18)  > F64           > 2.46
-          (i * 1.23)::DECIMAL(38,30)  > F64           > 2.46
+          i::UBIGINT                  > I64            > 2
+          i::UBIGINT << 62            > NUMERIC(38,0)  > 9223372036854775808
+          (i * 1e18)::DECIMAL(30,0)   > I64            > 2000000000000000000
+          (i * -1e20)::DECIMAL(30,0)  > NUMERIC(38,0)  > -200000000000000000000
+          (i * 1.23)::DECIMAL(38,2)   > DECIMAL(18,2)  > 2.46
+          (i * 1.23)::DECIMAL(38,18)  > NUMERIC(38,18) > 2.460000000000000000
           """)
   void wideNumbers_getATypeThatKeepsThem(String value, String type, String last) throws Exception {
     TableFile file =

@@ -1,6 +1,7 @@
 package io.hydrion.module.table.gpu;
 
 import static io.hydrion.module.table.gpu.NumberPlans.sql;
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.module.table.Rows;
@@ -11,7 +12,9 @@ import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.gpu.GpuEngine.Choice;
 import io.hydrion.module.table.plan.Plan;
+import io.hydrion.module.table.sql.Duck;
 import io.hydrion.testing.TestSeed;
+import java.util.List;
 import java.util.Random;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
@@ -49,12 +52,17 @@ class GpuNumbersTest extends GpuFixture {
         "SELECT d, COUNT(*), MIN(e), MAX(\"any\") FROM t GROUP BY d ORDER BY d",
         "SELECT COUNT(*), SUM(u.id) FROM t JOIN t u ON t.d = u.e",
         "SELECT id FROM t WHERE id % 7 = 0",
-        "SELECT CAST(n AS REAL) * CAST(id / 7.0 AS REAL), CAST(d AS REAL) FROM t WHERE id % 9 <> 3",
-        "SELECT SQRT(ABS(d) * id), SQRT(-0e0 * id), POWER(d * id / 3, 2) FROM t",
+        "SELECT CAST(n AS REAL) * CAST(id / 7::FLOAT8 AS REAL), CAST(d AS REAL) FROM t WHERE id % 9"
+            + " <> 3",
+        "SELECT SQRT(ABS(d) * id), SQRT(-0e0 * id), POWER(d * id / 3, 2) FROM t WHERE id % 9 <> 3",
         "SELECT n % 7, n % -7, n % (2 * id - 81), \"any\" % 3, -n, ABS(n), -d, ABS(d) FROM t",
         "SELECT n / 7, n / -7, n / (2 * id - 81), n / NULLIF(id, 0), n * 0.5 % 0.3 FROM t",
         "SELECT id / 0.3, id * 0.1 / 0.1, id * 0.01 / (id + 0.5) + 1, ROUND(d), ROUND(-e) FROM t",
-        "SELECT SUM(id / 4.0), AVG(id * 0.1), MAX(id / 7.0) FROM t WHERE id / 8.0 < 9.5",
+        "SELECT SUM(id * 0.25), AVG(id * 0.1), STDDEV(id), MAX(id) / 7.0 FROM t WHERE id / 8.0 <"
+            + " 9.5",
+        "SELECT FLOOR(id / -2.5), SUM(CASE WHEN id > 40 THEN id * 1.50 ELSE 0 END) FROM t GROUP BY"
+            + " 1 ORDER BY 1",
+        "SELECT id FROM t WHERE id < (SELECT 0.2 * AVG(id) FROM t) ORDER BY id",
         "SELECT CASE WHEN n <> 0 THEN id / n WHEN id = 0 THEN 0 ELSE 100 / id END FROM t",
         "SELECT CASE WHEN n = 0 THEN 0 WHEN id / n > 1 THEN 1 END FROM t",
         "SELECT n % 3, COUNT(*) FROM t GROUP BY 1 ORDER BY 1",
@@ -70,7 +78,7 @@ class GpuNumbersTest extends GpuFixture {
         "id % n",
         "id / n",
         "id / (d * 2)",
-        "id / (n * 0.0001)",
+        "id / (n * 0.0001) > 1",
         "CASE WHEN n > 0 THEN id / n END + id / n"
       })
   void divisionByZero_isLeftToTheCpu(String quotient) {
@@ -91,8 +99,7 @@ class GpuNumbersTest extends GpuFixture {
         "MAX(-\"any\")",
         "MAX(ABS(\"any\"))",
         "MAX(CAST(\"any\" AS INT))",
-        "MAX(CAST(\"any\" AS DECIMAL(9, 2)))",
-        "SUM(CASE WHEN \"any\" > 0 THEN \"any\" END)"
+        "MAX(CAST(\"any\" AS DECIMAL(9, 2)))"
       })
   void overflow_isFoundInTheRowsThatHaveIt(String aggregate) {
     String text = "SELECT " + aggregate + " FROM t";
@@ -101,7 +108,28 @@ class GpuNumbersTest extends GpuFixture {
   }
 
   @Test
+  void negativeZero_keepsItsSign() {
+    Schema schema = Schema.builder().column("d", Type.F64).build();
+    Table table = Table.empty(schema).with(new Rows(schema).add(-0.0).add(-0.0));
+    for (String text :
+        List.of("MIN(d) FROM t", "MAX(d) FROM t", "d FROM t GROUP BY d", "DISTINCT d FROM t")) {
+      assertThat(onGpu(sql("SELECT " + text, table)).pages().getFirst().columns().getFirst().get(0))
+          .as(text)
+          .hasToString("-0.0");
+    }
+  }
+
+  @Test
+  void sumBeyond64Bits_isLeftToTheCpu() {
+    Plan sum = sql("SELECT SUM(\"any\") FROM t WHERE \"any\" > 0", extremes());
+    assertThatThrownBy(() -> onGpu(sum)).hasMessage("DEVICE GPU: a value that is out of range");
+    assertThat(Duck.rows(onCpu(sum))).containsExactly("8.301036e+19|");
+  }
+
+  @Test
   void floatsThatOverflow_areLeftToTheCpu() {
+    assertIsOutOfRange(sql("SELECT d * 1e10 FROM t", extremes()));
+    assertIsOutOfRange(sql("SELECT SUM(d * 1e8) FROM t WHERE d = -1e300", extremes()));
     assertIsOutOfRange(sql("SELECT CAST(d AS REAL) FROM t", extremes()));
     Plan variance = sql("SELECT VAR_POP(d * 1e8) FROM t WHERE d = -1e300", extremes());
     assertThatThrownBy(() -> onGpu(variance)).hasMessageEndingWith("out of range");

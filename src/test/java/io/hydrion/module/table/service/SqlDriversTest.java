@@ -108,13 +108,14 @@ class SqlDriversTest extends StoreServers {
         SELECT s || '_' LIKE 'a\\_', s || 'b' LIKE 'a\\_' FROM t => [[1, 0]]
         SELECT s NOT ILIKE '%' || $1 FROM t @ PARAMS 1 \\% => [[1]]
         SELECT 'a_' LIKE 'a\\_' ESCAPE '\\', 'a\\b' LIKE 'a\\_' ESCAPE '', 'a\\' LIKE 'a\\' ESCAPE '' => [[1, 1, 1]]
-        CREATE OR REPLACE TABLE t (n numeric) => 0A000
+        CREATE OR REPLACE TABLE t (n money) => 0A000
         SELECT substring('a12' from '2') => 0A000
         SELECT at - $1 * INTERVAL '1 second' FROM t @ PARAMS 1 60 => [[2026-01-02 00:59:00+00]]
         selec 1 => 42601
-        SELECT $1 @ PARAMS 1 9223372036854775808 TYPES DECIMAL => 22003
-        SELECT '12345678901234567890.12'::numeric => 22003
-        SELECT 0.1234567890123456789012 => 22003
+        SELECT $1 @ PARAMS 1 9223372036854775808 TYPES DECIMAL => [[9223372036854775808]]
+        SELECT '12345678901234567890.12'::numeric => [[12345678901234567890.12]]
+        SELECT 0.1234567890123456789012 => [[0.1234567890123456789012]]
+        SELECT $1 @ PARAMS 1 1e1000 TYPES DECIMAL => 22003
         SELECT CAST(-0.5000000000000000000001 AS DOUBLE PRECISION) + 0.5000000000000000000001::float8 = 0 => [[1]]
         SELECT '0.1234567890123456789012'::float8 > 0.000010000000000000001 => [[1]]
         SELECT format('%d', 1) => 22000
@@ -143,7 +144,7 @@ class SqlDriversTest extends StoreServers {
         INSERT INTO t (b, i) VALUES ($2, 1 + $1) @ PARAMS 2 - - NULLS 2 1 2 DESCRIBE => [[], [], [I32, BYTES]]
         UPDATE t SET at = $1 WHERE ok = $2 @ PARAMS 2 - - NULLS 2 1 2 DESCRIBE => [[], [], [TIMESTAMPTZ, BOOL]]
         SELECT date_trunc($1, d) x, string_agg(s, $2) y, quantile_cont(f, $3) z FROM t GROUP BY 1 @ PARAMS 3 - - - NULLS 3 1 2 3 DESCRIBE => [[x, y, z], [TIMESTAMPTZ, TEXT, F64], [TEXT, TEXT, F64]]
-        SELECT $1::numeric(2,2) x, $2::date y @ PARAMS 2 - - TYPES DECIMAL TEXT NULLS 2 1 2 DESCRIBE => [[x, y], [DECIMAL(2,2), DATE], [DECIMAL(18,0), TEXT]]
+        SELECT $1::numeric(2,2) x, $2::date y @ PARAMS 2 - - TYPES DECIMAL TEXT NULLS 2 1 2 DESCRIBE => [[x, y], [DECIMAL(2,2), DATE], [NUMERIC, TEXT]]
         DELETE FROM t @ DESCRIBE => [[], [], []]
         DROP TABLE t @ DESCRIBE => [[], [], []]
         SELECT COUNT(*) FROM t => [[1]]

@@ -32,7 +32,9 @@ class TableVersionsTest extends StoreServers {
   private static final Schema SCHEMA = Schema.builder().column("n", Type.I64).build();
 
   private static String refusal(String format) {
-    return "the format '" + format + "' has version 2, and this build knows only up to 1";
+    int known = format.startsWith("table") ? TableLog.FORMAT.current() : 1;
+    return "the format '%s' has version %s, and this build knows only up to %s"
+        .formatted(format, known + 1, known);
   }
 
   private static String apply(HydrionClient client, String mode, byte[] part) {
@@ -45,7 +47,7 @@ class TableVersionsTest extends StoreServers {
     TableCodec.save(Table.empty(SCHEMA), out);
     byte[] bytes = out.toByteArray();
     assertThat(bytes).startsWith('H', 'Y', 'L', 1);
-    bytes[3] = 2;
+    bytes[3] = 3;
     assertThatThrownBy(() -> TableCodec.load(new ByteArrayInputStream(bytes), size -> {}))
         .isInstanceOf(NewerFormatException.class)
         .hasMessageStartingWith(refusal("table"));
@@ -56,13 +58,13 @@ class TableVersionsTest extends StoreServers {
     HydrionClient client = start("primary").client();
     script(client, "TABLE.CREATE t SCHEMA 1 n I64");
     byte[] definition = TableLog.definition(new TableLog.Definition(SCHEMA));
-    definition[3] = 2;
+    definition[3] = 3;
     for (String mode : List.of("NEW", "REPLACE", "APPEND")) {
       assertThat(apply(client, mode, definition)).startsWith("-ERR " + refusal("table"));
     }
     byte[] rows = TableLog.insertion(new Rows(SCHEMA));
     assertThat(rows).startsWith(1, 0, 0, 0);
-    rows[0] = 2;
+    rows[0] = 3;
     assertThat(apply(client, "APPEND", rows)).startsWith("-ERR " + refusal("table rows"));
   }
 
@@ -73,10 +75,40 @@ class TableVersionsTest extends StoreServers {
     try (Stream<Path> files = Files.list(directory.resolve("primary/appendonlydir"))) {
       log = files.filter(file -> file.toString().contains("incr")).findAny().orElseThrow();
     }
-    String change = "*4\r\n$11\r\nTABLE.APPLY\r\n$1\r\nt\r\n$3\r\nNEW\r\n$4\r\nHYL\2\r\n";
+    String change = "*4\r\n$11\r\nTABLE.APPLY\r\n$1\r\nt\r\n$3\r\nNEW\r\n$4\r\nHYL\3\r\n";
     Files.write(log, Bytes.of(change), StandardOpenOption.APPEND);
     assertThatThrownBy(() -> start("primary", "appendonly yes", "aof-load-failing yes"))
         .hasStackTraceContaining(refusal("table"));
+  }
+
+  @Test
+  void numericOfVersion1_becomesTheDecimalThatItShowed() {
+    // Version 1 stored a NUMERIC like an F64, with the type id 12 instead of 5.
+    Schema doubles = Schema.builder().nullable("n", Type.F64).build();
+    byte[] definition = TableLog.definition(new TableLog.Definition(doubles));
+    definition[Bytes.string(definition).indexOf("n\5") + 1] = 12;
+    Rows rows = new Rows(doubles).add(0.1).add(1e20).add(Double.NaN).add(new Object[] {null});
+    Hydrion server = start("primary", "appendonly yes");
+    assertThat(apply(server.client(), "NEW", definition)).isEqualTo("OK");
+    assertThat(apply(server.client(), "APPEND", TableLog.insertion(rows))).isEqualTo("OK");
+    script(server.client(), "TABLE.INSERT t ROWS 1 0.30");
+    server.close();
+
+    String query =
+        "TABLE.QUERY 1 t => [[n], [NUMERIC], [[0.1], [100000000000000000000], [NaN], [null],"
+            + " [0.30]]]";
+    script(start("primary", "appendonly yes").client(), query + "; DEBUG RELOAD; " + query);
+  }
+
+  @Test
+  void onlyNewTypes_needVersion2() {
+    for (Type type : List.of(Type.NUMERIC, Type.decimal(19, 0), Type.I16, Type.decimal(18, 0))) {
+      Schema schema = Schema.builder().column("n", type).build();
+      int version = type.kind() == Type.Kind.DECIMAL ? 1 : 2;
+      assertThat(TableLog.definition(new TableLog.Definition(schema)))
+          .startsWith('H', 'Y', 'L', version);
+      assertThat(TableLog.insertion(new Rows(schema))).startsWith(version, 0, 0, 0);
+    }
   }
 
   @Test

@@ -162,7 +162,7 @@ class TablesTest extends CommandTest {
     check(
         list(
             List.of("city", "total", "count(*)", "count_distinct(id)"),
-            List.of("TEXT", "DECIMAL(18,2)", "I64", "I64"),
+            List.of("TEXT", "NUMERIC", "I64", "I64"),
             list(list("Rome", "6.50", 2L, 2L))),
         "TABLE.QUERY",
         "1",

@@ -33,7 +33,7 @@ class ViewDialectsTest extends StoreServers {
   private static final String HALF = "SELECT id FROM t WHERE id / 2 = 1 ORDER BY id";
 
   private static final String NEWER =
-      "the format 'SQL view' has version 3, and this build knows only up to 2";
+      "the format 'SQL view' has version 4, and this build knows only up to 3";
 
   private Hydrion server;
   private HydrionClient client;
@@ -104,6 +104,38 @@ class ViewDialectsTest extends StoreServers {
   }
 
   @Test
+  void viewOfTheSecondDialect_keepsItsColumnsAndItsIntegers() {
+    storeUnversioned(
+        "v",
+        "SELECT SUM(id) a, SUM(m * m) b, AVG(m) c, ROUND(AVG(id), 2) d, MAX(n::SMALLINT) e,"
+            + " REPEAT('x', SUM(id) - 14) f, MAX(m)::DECIMAL(30,1) g FROM t",
+        "a",
+        "DECIMAL(18,0)",
+        "b",
+        "DECIMAL(18,4)",
+        "c",
+        "NUMERIC",
+        "d",
+        "DECIMAL(18,2)",
+        "e",
+        "I32",
+        "f",
+        "TEXT",
+        "g",
+        "DECIMAL(18,1)");
+    String rows = "[[16, 107.8125, 2.916666666666667, 4.00, 2000000000, xx, 10.0]]";
+    assertThat(sql("TABLE v")).isEqualTo(rows);
+    script(client, "TABLE.DIALECT SET 2 v");
+    assertThat(sql("TABLE v")).isEqualTo(rows);
+  }
+
+  @Test
+  void sumOfLiveKeysBeyond64Bits_readsThemAgain() {
+    script(client, "HSET h:1 n 9223372036854775807; HSET h:2 n 9223372036854775807");
+    assertThat(sql("SELECT SUM(n) FROM hashes('h:*')")).isEqualTo("[[18446744073709551614]]");
+  }
+
+  @Test
   void viewWithColumnsOfTheFirstDialect_needsNoCommand() {
     storeUnversioned(
         "v", "SELECT count(*), SUM(id) / 5 AS X FROM t", "count(*)", "I64", "X", "F64");
@@ -120,9 +152,9 @@ class ViewDialectsTest extends StoreServers {
     script(
         client,
         """
-        TABLE.DIALECT LIST => [[fresh, 2], [mean, 2], [old, null]]
+        TABLE.DIALECT LIST => [[fresh, 3], [mean, 2], [old, null]]
         TABLE.DIALECT SET 1; TABLE.DIALECT SET 2
-        TABLE.DIALECT LIST => [[fresh, 2], [mean, 2], [old, 1]]
+        TABLE.DIALECT LIST => [[fresh, 3], [mean, 2], [old, 1]]
         """);
     restart();
     assertThat(String.valueOf(call("INFO.WARNINGS"))).doesNotContain("view-dialect");
@@ -139,7 +171,7 @@ class ViewDialectsTest extends StoreServers {
     script(
         client,
         """
-        TABLE.DIALECT SET 0 => -ERR…; TABLE.DIALECT SET 3 => -ERR…
+        TABLE.DIALECT SET 0 => -ERR…; TABLE.DIALECT SET 4 => -ERR…
         TABLE.DIALECT SET 1 mine none => -ERR there is no view 'none'…
         ACL SETUSER u on nopass +@all ~mine ~t
         """);
@@ -181,7 +213,7 @@ class ViewDialectsTest extends StoreServers {
 
   @Test
   void viewOfANewerVersion_isRefusedByNameAndKept() {
-    String[] view = {"TABLE.APPLYVIEW", "v", "'", "", "3", "I32", "v", "a", "LIST", "more"};
+    String[] view = {"TABLE.APPLYVIEW", "v", "'", "", "4", "I32", "v", "a", "LIST", "more"};
     assertThat(call(view)).isEqualTo("OK");
     script(client, "TABLE.DIALECT SET 1; DEBUG RELOAD");
     restart();
@@ -190,6 +222,6 @@ class ViewDialectsTest extends StoreServers {
     assertThat(String.valueOf(call("INFO.WARNINGS"))).contains(NEWER);
     assertThat(String.valueOf(call("TABLE.CATALOG", "SELECT relname FROM pg_class")))
         .contains("[t]");
-    script(client, "TABLE.DIALECT LIST => [[v, 3]]");
+    script(client, "TABLE.DIALECT LIST => [[v, 4]]");
   }
 }

@@ -153,8 +153,9 @@ class DialectTest {
           SELECT U&'\\+01F600' > can't be computed
           SELECT '\\x41\\x42'::BYTES > escapes
           SELECT 1 /* /* */ + 1 -- */ > comment
-          SELECT 9223372036854775809 - 9223372036854775808 > 64 bits
-          SELECT ROUND(9223372036854775807, -1) > out of range
+          SELECT 1e1000 > 1000 digits
+          SELECT 1::NUMERIC(1001) > 1000 digits
+          SELECT ROUND(9223372036854775807, -1)::BIGINT > out of range
           SELECT RANDOM() r FROM t WHERE r < 0.5 > two clauses
           SELECT 1 FROM t JOIN u ON RANDOM() < 0.5 > can't be in ON
           SELECT (SELECT c FROM u WHERE c < b ORDER BY RANDOM() LIMIT 1) FROM t > correlated
@@ -214,7 +215,7 @@ class DialectTest {
           SELECT CHR(55296) > code of a character
           SELECT GCD(1.5, 3) > GCD takes
           SELECT LCM(9223372036854775807, 2) > out of range
-          SELECT TRUNC(1.5, a) FROM t > constant
+          SELECT TRUNC(1.5::FLOAT8, a) FROM t > constant
           SELECT 2 ^ 3 > can't be computed
           SELECT '1e999999999'::INT > not a valid I32
           SELECT a FROM t WHERE a = '1.5' > not a valid

@@ -56,7 +56,8 @@ public class Duck implements AutoCloseable {
       columns.append(columns.isEmpty() ? "" : ", ").append(quoted(column.name())).append(' ');
       columns.append(
           switch (column.type().kind()) {
-            case I16 -> "SMALLINT"; case I32 -> "INTEGER";
+            case I16 -> "SMALLINT";
+            case I32 -> "INTEGER";
             case I64 -> "BIGINT";
             case F32 -> "REAL";
             case F64, NUMERIC -> "DOUBLE";

@@ -2,7 +2,6 @@ package io.hydrion.module.table.sql;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.math.BigDecimal;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.CpuEngine;
@@ -17,6 +16,7 @@ import java.io.BufferedReader;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -239,9 +239,10 @@ final class Postgres implements AutoCloseable {
               : row.getObject(column, LocalDateTime.class);
       case byte[] bytes -> HexFormat.of().formatHex(bytes);
       case BigDecimal number -> number.toPlainString();
-case Integer number -> number.toString();
-case Long number -> number.toString();
-// Floats may differ in their last digits. The factor moves round numbers off the edges of rounding.
+      case Integer number -> number.toString();
+      case Long number -> number.toString();
+      // Floats may differ in their last digits. The factor moves round numbers off the edges of
+      // rounding.
       case Number number -> {
         double value = number.doubleValue();
         yield String.format(

@@ -30,9 +30,7 @@ final class ChangeParser {
       Pattern.compile(
           "(?i)PRIMARY|FOREIGN|UNIQUE|CHECK|CONSTRAINT|REFERENCES|DEFAULT|GENERATED|COLLATE|LIKE|RETURNING|ON|FROM|USING|CASCADE|TEMP(ORARY)?|INDEX|SCHEMA|DATABASE");
 
-  /**
-   * The maximum length of a numeric literal that may be an integer. Longer ones are NUMERIC.
-   */
+  /** The maximum length of a numeric literal that may be an integer. Longer ones are NUMERIC. */
   private static final int EXACT_LENGTH_MAX = 40;
 
   private final String text;

@@ -1,8 +1,8 @@
 package io.hydrion.module.table.sql.text;
 
-import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.plan.Plan.Scan;
 import java.time.LocalDate;
@@ -204,7 +204,8 @@ public record Parameterized(String text, List<String> parameters) {
           switch (type.kind()) {
             case I16, I32, I64 -> number(Type.MAX_PRECISION, 0, Type.MAX_PRECISION);
             case DECIMAL -> number(type.precision() - type.scale(), type.scale(), type.precision());
-            case NUMERIC -> number(Numerics.DIGITS_MAX, Numerics.DIGITS_MAX, Numerics.DIGITS_MAX); case F64 -> number(DOUBLE_DIGITS, DOUBLE_DIGITS, DOUBLE_DIGITS);
+            case NUMERIC -> number(Numerics.DIGITS_MAX, Numerics.DIGITS_MAX, Numerics.DIGITS_MAX);
+            case F64 -> number(DOUBLE_DIGITS, DOUBLE_DIGITS, DOUBLE_DIGITS);
             case TEXT -> string();
             case DATE -> time("DATE", DAY);
             case TIMESTAMP -> time("TIMESTAMP", TIME);

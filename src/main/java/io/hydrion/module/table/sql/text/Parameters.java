@@ -9,7 +9,6 @@ import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.util.Bytes;
-import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -24,7 +23,6 @@ import org.jspecify.annotations.Nullable;
  * type, or else as the type that its place in the statement implies. Used by one thread at a time.
  */
 public final class Parameters {
-  
 
   private final List<byte @Nullable []> values;
   private final List<Type.@Nullable Kind> declared;
@@ -78,13 +76,13 @@ public final class Parameters {
   }
 
   /** Returns the settings for the query of a stored view that is written in an earlier dialect. */
-public Parameters forView(Dialect earlier) {
-Parameters view = forView(false);
-view.dialect = earlier;
-return view;
-}
+  public Parameters forView(Dialect earlier) {
+    Parameters view = forView(false);
+    view.dialect = earlier;
+    return view;
+  }
 
-/** The earlier dialect in which the statement is written, or null for the current one. */
+  /** The earlier dialect in which the statement is written, or null for the current one. */
   public @Nullable Dialect dialect() {
     return dialect;
   }
@@ -109,7 +107,8 @@ return view;
   public Parameters forView(boolean isNew) {
     Parameters view = with(List.of());
     view.viewSettings = isNew ? settings : TimeSettings.DEFAULT;
-    view.dialect = null; view.defineColumns();
+    view.dialect = null;
+    view.defineColumns();
     return view;
   }
 
@@ -176,7 +175,8 @@ return view;
     if (values.get(index) == null) {
       return new Literal(target, null);
     }
-    return type.kind() == target.kind() || (type.isDecimal() && (target.isDecimal() || target.isFloat()))
+    return type.kind() == target.kind()
+            || (type.isDecimal() && (target.isDecimal() || target.isFloat()))
         ? parse(index, target)
         : (Literal) SqlCasts.cast(operand(index, target), target, settings);
   }
@@ -190,21 +190,29 @@ return view;
   public Literal operand(int index, Type context) {
     Type type = use(index, context);
     byte[] value = values.get(index);
-    if (!type.isExact()) { return parse(index, type); }
-if (type.isInteger() && (value == null || declared.get(index) != null)) { return parse(index, Type.I64); }
-Literal number;
-try {
-number = parse(index, Type.NUMERIC);
-} catch (TableException e) {
-throw e.state() == SqlState.INVALID_TEXT_REPRESENTATION ? e.withMessage("parameter %d is not a number", index + 1) : e;
-}
-return type.isInteger() ? asIntegerIfPossible(number) : number;
-}
+    if (!type.isExact()) {
+      return parse(index, type);
+    }
+    if (type.isInteger() && (value == null || declared.get(index) != null)) {
+      return parse(index, Type.I64);
+    }
+    Literal number;
+    try {
+      number = parse(index, Type.NUMERIC);
+    } catch (TableException e) {
+      throw e.state() == SqlState.INVALID_TEXT_REPRESENTATION
+          ? e.withMessage("parameter %d is not a number", index + 1)
+          : e;
+    }
+    return type.isInteger() ? asIntegerIfPossible(number) : number;
+  }
 
-/** Returns a NUMERIC constant as an I64 if it has no digits after the point, and fits. */
-private static Literal asIntegerIfPossible(Literal number) {
-return number.value() instanceof byte[] bytes && Numerics.isLong(Numerics.decode(bytes)) ? Expressions.literal(Numerics.decode(bytes).longValue()) : number;
-}
+  /** Returns a NUMERIC constant as an I64 if it has no digits after the point, and fits. */
+  private static Literal asIntegerIfPossible(Literal number) {
+    return number.value() instanceof byte[] bytes && Numerics.isLong(Numerics.decode(bytes))
+        ? Expressions.literal(Numerics.decode(bytes).longValue())
+        : number;
+  }
 
   private Type use(int index, Type context) {
     if (implied[index] == null || Type.TEXT.equals(implied[index])) {
@@ -215,9 +223,7 @@ return number.value() instanceof byte[] bytes && Numerics.isLong(Numerics.decode
 
   private Type type(int index, Type context) {
     Type.Kind kind = declared.get(index);
-    return kind == null
-        ? context
-        : kind == Type.Kind.DECIMAL ? Type.NUMERIC : new Type(kind, 0, 0);
+    return kind == null ? context : kind == Type.Kind.DECIMAL ? Type.NUMERIC : new Type(kind, 0, 0);
   }
 
   private Literal parse(int index, Type type) {

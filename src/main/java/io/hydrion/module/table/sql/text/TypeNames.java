@@ -24,7 +24,8 @@ public final class TypeNames {
   public static @Nullable Type find(String name) {
     return switch (name) {
       case "BOOL", "BOOLEAN" -> Type.BOOL;
-      case "I16", "SMALLINT", "INT2" -> Type.I16; case "I32", "TINYINT", "INT", "INTEGER", "INT4" -> Type.I32;
+      case "I16", "SMALLINT", "INT2" -> Type.I16;
+      case "I32", "TINYINT", "INT", "INTEGER", "INT4" -> Type.I32;
       case "I64", "BIGINT", "INT8" -> Type.I64;
       case "F32", "REAL", "FLOAT4" -> Type.F32;
       case "F64", "FLOAT", "DOUBLE", "FLOAT8" -> Type.F64;
@@ -87,11 +88,12 @@ public final class TypeNames {
 
   /** Like {@link #parse}, for a result of {@link #read}. */
   static Type ofColumn(String written) {
-    
+
     Type type = of(written);
     if (type == null) {
       throw SqlState.FEATURE_NOT_SUPPORTED.error(
-          "unknown type '%s': there are BOOLEAN, SMALLINT, INTEGER, BIGINT, REAL, DOUBLE," + " NUMERIC, NUMERIC(p,s), DATE, TIMESTAMP, TIMESTAMPTZ, TEXT, VARCHAR(n), BYTEA",
+          "unknown type '%s': there are BOOLEAN, SMALLINT, INTEGER, BIGINT, REAL, DOUBLE,"
+              + " NUMERIC, NUMERIC(p,s), DATE, TIMESTAMP, TIMESTAMPTZ, TEXT, VARCHAR(n), BYTEA",
           Printable.abbreviate(written, 64));
     }
     return type;

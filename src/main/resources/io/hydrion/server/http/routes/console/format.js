@@ -28,7 +28,7 @@ export function rounder(column) {
   const places = [0, 2].find(fewer => numbers.every(number => +number.toFixed(fewer) === +number.toFixed(most))) ?? most;
   const fixed = new Intl.NumberFormat('en', {minimumFractionDigits: places, maximumFractionDigits: places});
   return text => {
-    const magnitude = Math.abs(text);
+    const magnitude = Math.abs(Number(text));
     return !Number.isFinite(magnitude) ? text
       : magnitude >= 1e18 || (magnitude > 0 && magnitude < 10 ** -most) ? Number(text).toExponential(2) : fixed.format(text);
   };
