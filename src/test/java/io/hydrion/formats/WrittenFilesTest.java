@@ -200,8 +200,8 @@ class WrittenFilesTest {
       case "table rows" -> {
         String commands =
             """
-            TABLE.CREATE t SCHEMA 2 id I64 name TEXT NULL
-            TABLE.INSERT t ROWS 3 1 a 2 b 3 c
+            TABLE.CREATE t SCHEMA 3 id I64 name TEXT NULL n NUMERIC
+            TABLE.INSERT t ROWS 3 1 a 0 2 b -1.50 3 c NaN
             TABLE.UPDATE t SET 1 name NULL WHERE "id = 2"
             """;
         String all = write(commands, AOF).logged("TABLE.APPLY");

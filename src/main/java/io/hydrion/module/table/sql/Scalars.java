@@ -7,6 +7,7 @@ import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.TimeSettings;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Branch;
 import io.hydrion.module.table.expression.Expression.Literal;
@@ -203,8 +204,9 @@ final class Scalars {
     if (count.value() == null) {
       return otherwise;
     }
-    if (count.value() instanceof Long n && count.type().scale() == 0) {
-      return n;
+    if (count.type().isExact()
+        && Numerics.isLong(Numerics.get(Vector.of(count.type(), count.value()), 0))) {
+      return (long) Objects.requireNonNull(((Literal) Expressions.cast(count, Type.I64)).value());
     }
     throw TableException.invalid("LIMIT and OFFSET take whole numbers");
   }

@@ -8,8 +8,10 @@ import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.cpu.Result;
+import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.format.ArrowWriter;
 import io.hydrion.module.table.format.LoadOptions;
@@ -250,8 +252,8 @@ public final class TableUpload {
     List<Field> fields = new ArrayList<>();
     List<Vector> columns = new ArrayList<>();
     for (Column column : batch.schema().columns()) {
-      columns.add(batch.column(fields.size()).view());
-      fields.add(new Field(column.name(), column.type()));
+      columns.add(keepingScales(batch.column(fields.size()).view()));
+      fields.add(new Field(column.name(), columns.getLast().type()));
     }
     Result all = new Result(fields, List.of(new Result.Page(batch.size(), columns)));
     int start = 0;
@@ -267,6 +269,20 @@ public final class TableUpload {
         length = 0;
       }
     }
+  }
+
+  /**
+   * Turns a NUMERIC into texts, because Arrow's decimals have one scale for all values, and no NaN.
+   */
+  private static Vector keepingScales(Vector values) {
+    if (!values.type().isNumeric()) {
+      return values;
+    }
+    ColumnBuilder texts = new ColumnBuilder(Type.TEXT, Budget.NONE);
+    for (int row = 0; row < values.size(); row++) {
+      texts.appendValue(values.isNull(row) ? null : ValueText.format(values, row));
+    }
+    return texts.view();
   }
 
   private void send(Result piece, String to) {

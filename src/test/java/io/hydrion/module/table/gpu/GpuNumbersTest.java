@@ -77,7 +77,7 @@ class GpuNumbersTest extends GpuFixture {
       strings = {
         "id % n",
         "id / n",
-        "id / (d * 2)",
+        "d / (d * 2)",
         "id / (n * 0.0001) > 1",
         "CASE WHEN n > 0 THEN id / n END + id / n"
       })

@@ -190,6 +190,13 @@ class TableToolTest {
   }
 
   @Test
+  void appendToANumericColumn_keepsEachScale() throws IOException {
+    run("TABLE.CREATE", "t", "SCHEMA", "1", "n", "NUMERIC");
+    assertThat(load("n\n1.5\n 2.250\nNaN\n", "--append")).isZero();
+    assertThat(run("TABLE.QUERY", "1", "t", "FORMAT", "CSV")).isEqualTo("n\n1.5\n2.250\nNaN\n");
+  }
+
+  @Test
   void appendToATableThatVanishes_fails() throws IOException {
     assertThat(load("n,note\n0,x\n")).isZero();
     halfWay = () -> run("DEL", "t");
