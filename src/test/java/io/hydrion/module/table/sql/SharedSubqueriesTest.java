@@ -167,7 +167,8 @@ class SharedSubqueriesTest {
   @ValueSource(
       strings = {
         "SELECT a.id, a.k + b.k k FROM %1$s a JOIN %1$s b ON a.id = b.id AND a.k = b.k",
-        "SELECT id, SUM(k) k FROM (TABLE %1$s UNION ALL TABLE %1$s) z WHERE id >= 0 GROUP BY id",
+        "SELECT id, SUM(k)::BIGINT k FROM (TABLE %1$s UNION ALL TABLE %1$s) z WHERE id >= 0 GROUP"
+            + " BY id",
         "SELECT id, k + (SELECT MAX(k) FROM %1$s b WHERE b.id = a.id) k FROM %1$s a"
       })
   void chainOfQueriesThatUseThePreviousTwice_takesLinearTime(String link) {
