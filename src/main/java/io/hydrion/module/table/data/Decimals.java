@@ -2,6 +2,7 @@ package io.hydrion.module.table.data;
 
 import io.hydrion.util.Bytes;
 import java.math.BigDecimal;
+import java.math.BigInteger;
 import java.math.MathContext;
 import java.math.RoundingMode;
 
@@ -46,13 +47,16 @@ public final class Decimals {
   }
 
   /**
-   * Returns the decimal that a finite float stands for. As in PostgreSQL, an F32 or F64 keeps only
-   * its {@link #digits}.
+   * Returns the decimal that a float stands for. As in PostgreSQL, it keeps only its {@link
+   * #digits}.
    */
-  public static BigDecimal ofFloat(double value, Type type) {
-    return type.equals(Type.NUMERIC)
-        ? BigDecimal.valueOf(value)
-        : new BigDecimal(value).round(new MathContext(digits(type), RoundingMode.HALF_EVEN));
+  public static Number ofFloat(double value, Type type) {
+    return Double.isFinite(value)
+        ? Numerics.checked(
+            new BigDecimal(value)
+                .round(new MathContext(digits(type), RoundingMode.HALF_EVEN))
+                .stripTrailingZeros())
+        : value;
   }
 
   /**
@@ -88,21 +92,33 @@ public final class Decimals {
     return value >= -(1L << 53) && value <= 1L << 53;
   }
 
-  /** The unscaled value of a number, rounded; fails if it has too many digits. */
-  static long of(BigDecimal value, Type type) {
+  /**
+   * Returns a number as an integer or a DECIMAL stores it, rounded; fails if it is out of range.
+   */
+  public static long of(Number value, Type type) {
+    if (value instanceof BigDecimal number) {
+      BigInteger unscaled = round(number, type).unscaledValue();
+      if (unscaled.bitLength() < Long.SIZE && type.holds(unscaled.longValue())) {
+        return unscaled.longValue();
+      }
+    }
+    throw tooLarge(Numerics.format(value), type);
+  }
+
+  /** Rounds a number to the scale of an exact type; fails if it then has too many digits. */
+  static BigDecimal round(BigDecimal value, Type type) {
     // Check the number of integer digits first: 1e999999999 must not be expanded.
-    long whole = (long) value.precision() - value.scale();
-    if (value.signum() != 0 && whole > type.precision() - type.scale()) {
-      throw tooLarge(value.round(new MathContext(20)).toString(), type);
-    }
+    long whole = Numerics.wholeDigits(value);
     if (value.signum() == 0 || whole < -type.scale()) {
-      return 0;
+      return BigDecimal.valueOf(0, type.scale());
     }
-    long unscaled = value.setScale(type.scale(), RoundingMode.HALF_UP).unscaledValue().longValue();
-    if (Math.abs(unscaled) >= POWERS[type.precision()]) {
-      throw tooLarge(value.toString(), type);
+    int precision = type.isInteger() ? Type.MAX_PRECISION + 1 : type.precision();
+    BigDecimal rounded =
+        whole > precision ? null : value.setScale(type.scale(), RoundingMode.HALF_UP);
+    if (rounded == null || rounded.precision() > precision) {
+      throw tooLarge(value.round(MathContext.DECIMAL128).toString(), type);
     }
-    return unscaled;
+    return rounded;
   }
 
   static TableException tooLarge(String value, Type type) {

@@ -10,7 +10,6 @@ import io.hydrion.module.table.data.DatePattern;
 import io.hydrion.module.table.data.ParsedTime;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
-import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Utf8;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.util.Bytes;
@@ -436,7 +435,7 @@ final class CsvReader implements TableFile {
     }
 
     boolean isText() {
-      return to.type().storage() == Type.Storage.BYTES;
+      return to.type().isString();
     }
 
     private void append(CsvScanner.Value raw) {

@@ -10,6 +10,7 @@ import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.module.table.gpu.GpuEngine;
 import io.hydrion.module.table.migration.FirstDialect;
+import io.hydrion.module.table.migration.SecondDialect;
 import io.hydrion.module.table.plan.Field;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Scan;
@@ -260,6 +261,7 @@ final class SqlScope {
       if (version == FirstDialect.VERSION || FirstDialect.isEvident(text, saved, planner)) {
         return FirstDialect.plan(text, saved, planner);
       }
+      return SecondDialect.plan(text, saved, reader, planner);
     }
     return planDefinition(text, tables, view, reader);
   }
