@@ -88,6 +88,7 @@ final class EvaluatorCompiler {
                   && constant.value() instanceof byte[] wanted
               ? TextTest.search(arguments.getFirst(), TextSearch.of(call.function(), wanted))
               : new SearchCall(call.function(), call.type(), arguments);
+      case SINGLE_ROW -> new SingleRowCheck(arguments.getFirst());
       case STRPOS -> new SearchCall(call.function(), call.type(), arguments);
       case REGEXP_MATCHES, REGEXP_FULL_MATCH, REGEXP_EXTRACT, REGEXP_REPLACE ->
           new RegexCall(call.function(), call.type(), arguments);

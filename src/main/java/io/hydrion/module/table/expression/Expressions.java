@@ -418,6 +418,7 @@ public final class Expressions {
       case REGEXP_REPLACE ->
           regex(function, Type.TEXT, a, Type.TEXT, Type.TEXT, Type.TEXT, Type.TEXT);
       case TRY_CAST -> throw TableException.invalid("%s is a function of SQL", function);
+      case SINGLE_ROW -> call(function, Type.BOOL, typed(function, a, Type.I64));
       case STRPOS -> call(function, Type.I64, texts(function, a, 2));
       case CONTAINS, STARTS_WITH, ENDS_WITH, LIKE ->
           call(function, Type.BOOL, texts(function, a, 2));

@@ -174,6 +174,11 @@ final class NumberCode {
           integers(function, scope.value(first), scope.value(last), type);
       case NEGATE -> integers(Function.SUBTRACT, constant(0L), scope.value(first), type);
       case ABS -> abs(scope.value(first), type);
+      case SINGLE_ROW -> {
+        KernelValue count = scope.value(first);
+        pass.failIf(code.test("gt.s64", count.register(), 1), count.isNull(), Failure.CARDINALITY);
+        yield KernelValue.truth(code.test("eq.s64", count.register(), 1), count.isNull());
+      }
       case SIGN -> {
         KernelValue value = scope.value(first);
         Register sign = code.b64("max.s64", code.b64("min.s64", value.register(), 1), -1);

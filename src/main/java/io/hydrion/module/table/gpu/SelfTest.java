@@ -22,6 +22,7 @@ import static io.hydrion.module.table.expression.Function.MULTIPLY;
 import static io.hydrion.module.table.expression.Function.NEGATE;
 import static io.hydrion.module.table.expression.Function.QUOTIENT;
 import static io.hydrion.module.table.expression.Function.ROUND_EVEN;
+import static io.hydrion.module.table.expression.Function.SINGLE_ROW;
 import static io.hydrion.module.table.expression.Function.SQRT;
 import static io.hydrion.module.table.expression.Function.SUBSTRING;
 import static io.hydrion.module.table.expression.Function.SUBTRACT;
@@ -237,6 +238,7 @@ public final class SelfTest {
     all.add(choose(List.of(new Branch(condition, wide)), input.column("many")));
     all.add(call(MODULO, call(ABS, call(NEGATE, wide)), call(ADD, few, literal(2))));
     all.add(call(QUOTIENT, wide, call(SUBTRACT, few, literal(7))));
+    all.add(call(SINGLE_ROW, call(MODULO, few, literal(2))));
     all.add(call(ADD, call(ROUND_EVEN, call(ABS, call(NEGATE, d))), call(FLOOR, call(SQRT, f))));
     all.add(cast(call(CEIL, d), Type.I32));
     all.add(cast(call(MULTIPLY, wide, literal(new BigDecimal("0.77"))), Type.F64));

@@ -59,7 +59,7 @@ final class ColumnNames {
 
   private final List<Token> tokens;
 
-  /** The index of each SELECT among the tokens. */
+  /** The index of each SELECT among the tokens, by its position and those of its brackets. */
   private final Map<Position, Integer> selects = new HashMap<>();
 
   /**
@@ -76,9 +76,9 @@ final class ColumnNames {
     this.tokens = tokens;
     closers = Tokens.closers(tokens);
     for (int i = 0; i < tokens.size(); i++) {
-      Token token = tokens.get(i);
-      if (token.kind == SqlBabelParserImpl.SELECT) {
-        selects.put(new Position(token.beginLine, token.beginColumn), i);
+      boolean isStart = tokens.get(i).kind == SqlBabelParserImpl.SELECT;
+      for (int at = i; isStart; isStart = at > 0 && is(--at, "(")) {
+        selects.put(new Position(tokens.get(at).beginLine, tokens.get(at).beginColumn), i);
       }
     }
   }
@@ -245,7 +245,7 @@ final class ColumnNames {
             && WORD.matcher(tokens.get(end - 1).image).matches()
             && (before.equalsIgnoreCase("AS")
                 || endOfOperand(tokens, closers, first) == end - 1
-                || before.matches("\\)|[\\d.]+|'.*"))
+                || before.matches("\\)|\\.?\\d[\\d.]*|'.*"))
             && !tokens.get(end - 1).image.matches("(?i)END|ISNULL|NOTNULL");
     return new Name(hasAlias ? identifier(end - 1) : name.text, true);
   }

@@ -13,6 +13,7 @@ import org.apache.calcite.runtime.CalciteContextException;
 import org.apache.calcite.sql.SqlCall;
 import org.apache.calcite.sql.SqlIdentifier;
 import org.apache.calcite.sql.SqlKind;
+import org.apache.calcite.sql.SqlLiteral;
 import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlNodeList;
 import org.apache.calcite.sql.SqlSelect;
@@ -22,6 +23,7 @@ import org.apache.calcite.sql.SqlUtil;
 import org.apache.calcite.sql.util.SqlShuttle;
 import org.apache.calcite.sql.validate.SelectScope;
 import org.apache.calcite.sql.validate.SqlValidatorUtil;
+import org.apache.calcite.util.Litmus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,6 +33,14 @@ import org.jspecify.annotations.Nullable;
 final class Names {
   static final Set<SqlKind> DIRECTIONS =
       Set.of(SqlKind.DESCENDING, SqlKind.NULLS_FIRST, SqlKind.NULLS_LAST);
+
+  private static final Set<SqlKind> KEY_LISTS =
+      Set.of(
+          SqlKind.ROW,
+          SqlKind.ROLLUP,
+          SqlKind.CUBE,
+          SqlKind.GROUPING_SETS,
+          SqlKind.GROUP_BY_DISTINCT);
 
   private static final Predicate<String> ALL = name -> true;
 
@@ -269,6 +279,40 @@ final class Names {
     } else {
       parts(node).forEach(this::checkAggregates);
     }
+  }
+
+  /**
+   * Replaces the columns of outer queries by NULL, except in the keys of GROUP BY. They are
+   * constants for each group, but Calcite would demand that they are grouped too.
+   */
+  SqlNode withoutOuterColumns(SqlNode expression) {
+    if (sources(expression).noneMatch(this::isOuter)) {
+      return expression;
+    }
+    SqlShuttle replacer =
+        new SqlShuttle() {
+          @Override
+          public @Nullable SqlNode visit(SqlCall call) {
+            return call.isA(SqlKind.QUERY) || isGrouped(call) ? call : super.visit(call);
+          }
+
+          @Override
+          public SqlNode visit(SqlIdentifier name) {
+            return isOuter(name) && !isGrouped(name)
+                ? SqlLiteral.createNull(name.getParserPosition())
+                : name;
+          }
+        };
+    return Objects.requireNonNull(expression.accept(replacer));
+  }
+
+  private boolean isGrouped(SqlNode expression) {
+    return parts(scope.getNode().getGroup()).anyMatch(keys -> hasKey(keys, expression));
+  }
+
+  private static boolean hasKey(SqlNode keys, SqlNode wanted) {
+    return keys.equalsDeep(wanted, Litmus.IGNORE)
+        || (keys.isA(KEY_LISTS) && parts(keys).anyMatch(part -> hasKey(part, wanted)));
   }
 
   private boolean isOuter(SqlNode source) {

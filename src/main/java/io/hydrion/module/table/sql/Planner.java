@@ -31,7 +31,6 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.apache.calcite.avatica.util.Casing;
@@ -51,7 +50,6 @@ import org.apache.calcite.prepare.CalciteCatalogReader;
 import org.apache.calcite.rel.RelNode;
 import org.apache.calcite.rel.RelRoot;
 import org.apache.calcite.rel.core.Intersect;
-import org.apache.calcite.rel.core.RelFactories;
 import org.apache.calcite.rel.core.TableFunctionScan;
 import org.apache.calcite.rel.metadata.RelMetadataQuery;
 import org.apache.calcite.rel.rules.CoreRules;
@@ -79,9 +77,7 @@ import org.apache.calcite.sql.validate.SqlConformance;
 import org.apache.calcite.sql.validate.SqlConformanceEnum;
 import org.apache.calcite.sql.validate.SqlDelegatingConformance;
 import org.apache.calcite.sql.validate.SqlValidator;
-import org.apache.calcite.sql2rel.RelDecorrelator;
 import org.apache.calcite.sql2rel.SqlToRelConverter;
-import org.apache.calcite.tools.RelBuilder;
 import org.jspecify.annotations.Nullable;
 
 /** Plans a statement with Calcite, up to where our own optimizer takes over. */
@@ -131,25 +127,11 @@ final class Planner {
   private static final SqlToRelConverter.Config CONVERTER =
       SqlToRelConverter.config()
           .withExpand(false)
-          // Do not let Calcite merge projections: a correlated projection would still refer to its
-          // old input, and read the wrong columns.
+          // Do not let Calcite merge projections yet: that would copy subqueries and RANDOM().
           .addRelBuilderConfigTransform(builder -> builder.withBloat(-1))
           .withRemoveSortInSubQuery(false)
           .withTrimUnusedFields(false)
           .withInSubQueryThreshold(Integer.MAX_VALUE);
-
-  private static final HepProgram SUBQUERIES =
-      program(
-          CoreRules.FILTER_SUB_QUERY_TO_CORRELATE,
-          CoreRules.PROJECT_SUB_QUERY_TO_CORRELATE,
-          CoreRules.JOIN_SUB_QUERY_TO_CORRELATE);
-
-  /**
-   * The Calcite rules that filter an outer query's rows before its subqueries are evaluated for
-   * them.
-   */
-  private static final HepProgram OUTER_ROWS =
-      program(CoreRules.FILTER_CORRELATE, CoreRules.FILTER_INTO_JOIN);
 
   /**
    * The Calcite rules that push filter conditions into and below joins, and simplify set operations
@@ -198,9 +180,6 @@ final class Planner {
   /** The operators that Calcite expands so that all operands but the last may appear twice. */
   private static final Pattern REPEATING =
       Pattern.compile("(?i)COALESCE|NULLIF|.*BETWEEN.*|.*DISTINCT FROM|(NOT )?IN");
-
-  /** The operators that {@link Subqueries} expands so that all operands appear twice. */
-  private static final Pattern DOUBLED = Pattern.compile("<> SOME|= ALL");
 
   private static final Pattern OTHER_STATEMENT = Pattern.compile("(?i)ALTER|GRANT|REVOKE");
   private static final Pattern UNKNOWN_TABLE = Pattern.compile("Object ('.*?') not found.*");
@@ -379,10 +358,7 @@ final class Planner {
             ? call.getOperandList()
             : node instanceof SqlNodeList list ? list.getList() : List.of();
     String name = node instanceof SqlCall call ? call.getOperator().getName() : "";
-    int repeated =
-        REPEATING.matcher(name).matches()
-            ? parts.size() - 1
-            : DOUBLED.matcher(name).matches() ? parts.size() : 0;
+    int repeated = REPEATING.matcher(name).matches() ? parts.size() - 1 : 0;
     int size = 1;
     for (int i = 0; i < parts.size(); i++) {
       size += (i < repeated ? 2 : 1) * adapt(parts.get(i), depth + 1, names);
@@ -538,14 +514,11 @@ final class Planner {
     SqlNode valid = validator.validate(parsed);
     // Check the grouping sets again, now that validation has normalized their keys.
     valid.accept(new Groupings());
-    HepPlanner planner = planner(SUBQUERIES);
-    RelOptCluster cluster = RelOptCluster.create(planner, Literals.builder(types));
+    RelOptCluster cluster = RelOptCluster.create(planner(JOINS), Literals.builder(types));
     cluster.setMetadataQuerySupplier(Metadata::new);
-    RandomCalls random = new RandomCalls();
-    UnaryOperator<RelNode> rewriter = query -> rewrite(query, planner, random);
-    Converter converter = new Converter(validator, catalog, cluster, CONVERTER, rewriter);
+    Converter converter = new Converter(validator, catalog, cluster, CONVERTER, Planner::rewrite);
     RelRoot root = converter.convert(valid);
-    RelNode plan = rewriter.apply(root.project());
+    RelNode plan = converter.finish(root.project());
     cluster.invalidateMetadataQuery();
     types.endPlanning();
     return Planned.of(
@@ -557,17 +530,9 @@ final class Planner {
         types.columns());
   }
 
-  /** Rewrites a query into the operators that {@link Relations} translates. */
-  private static RelNode rewrite(RelNode query, HepPlanner subqueries, RandomCalls random) {
-    RelNode plan = run(subqueries, Subqueries.normalize(query.accept(random)));
-    RelBuilder builder = RelFactories.LOGICAL_BUILDER.create(query.getCluster(), null);
-    plan =
-        random.isEmpty() && Subqueries.areSimple(plan)
-            ? RelDecorrelator.decorrelateQuery(plan, builder)
-            : run(planner(OUTER_ROWS), plan);
-    plan = Decorrelator.decorrelate(plan, builder); // handles subqueries Calcite left correlated
-    plan = run(planner(JOINS), plan);
-    return run(planner(WINDOWS), plan);
+  /** Rewrites a query without subqueries into the operators that {@link Relations} translates. */
+  private static RelNode rewrite(RelNode query) {
+    return run(planner(WINDOWS), run(planner(JOINS), query));
   }
 
   /**

@@ -13,7 +13,6 @@ import org.apache.calcite.rel.RelHomogeneousShuttle;
 import org.apache.calcite.rel.RelNode;
 import org.apache.calcite.rel.RelWriter;
 import org.apache.calcite.rel.SingleRel;
-import org.apache.calcite.rel.core.Correlate;
 import org.apache.calcite.rel.core.Filter;
 import org.apache.calcite.rel.core.Project;
 import org.apache.calcite.rel.core.RelFactories;
@@ -22,7 +21,6 @@ import org.apache.calcite.rex.RexCall;
 import org.apache.calcite.rex.RexInputRef;
 import org.apache.calcite.rex.RexNode;
 import org.apache.calcite.rex.RexShuttle;
-import org.apache.calcite.rex.RexSubQuery;
 import org.apache.calcite.rex.RexUtil;
 import org.apache.calcite.sql.SqlBasicFunction;
 import org.apache.calcite.sql.SqlLiteral;
@@ -50,8 +48,8 @@ final class RandomCalls extends RelHomogeneousShuttle {
   /** The rows for which each call is evaluated. */
   private final Map<RexNode, RelNode> inputs = new HashMap<>();
 
-  /** The number of correlated subqueries around the current operator. */
-  private int correlated;
+  /** Whether the current operator is part of a correlated subquery. */
+  private boolean isCorrelated;
 
   /** Calcite's counterpart of {@link io.hydrion.module.table.plan.Plan.RandomColumn}. */
   static final class Draw extends SingleRel {
@@ -90,28 +88,21 @@ final class RandomCalls extends RelHomogeneousShuttle {
     return OPERATOR.createCall(position, SqlLiteral.createCharString(place, position));
   }
 
-  /** Returns whether the statement has had no call. */
-  boolean isEmpty() {
-    return inputs.isEmpty();
+  /** Rewrites a query, but not the subqueries in its expressions. */
+  RelNode rewrite(RelNode query, boolean refersToOuterRow) {
+    boolean before = isCorrelated;
+    isCorrelated = refersToOuterRow;
+    RelNode rewritten = query.accept(this);
+    isCorrelated = before;
+    return rewritten;
   }
 
   @Override
   public RelNode visit(RelNode original) {
-    if (original instanceof Correlate join) {
-      return join.copy(
-          join.getTraitSet(), List.of(join.getLeft().accept(this), subquery(join.getRight())));
+    if (original instanceof Lateral lateral) {
+      return new Lateral(rewrite(lateral.getInput(), true), lateral.outer);
     }
-    RelNode node =
-        super.visit(original)
-            .accept(
-                new RexShuttle() {
-                  @Override
-                  public RexNode visitSubQuery(RexSubQuery subquery) {
-                    RelNode rows = subquery(subquery.rel);
-                    return super.visitSubQuery(
-                        rows == subquery.rel ? subquery : subquery.clone(rows));
-                  }
-                });
+    RelNode node = super.visit(original);
     List<RexNode> calls = new ArrayList<>();
     node.accept(
         replacing(
@@ -122,19 +113,11 @@ final class RandomCalls extends RelHomogeneousShuttle {
     if (calls.isEmpty()) {
       return node;
     }
-    if (correlated > 0 || !(node instanceof Project || node instanceof Filter)) {
+    if (isCorrelated || !(node instanceof Project || node instanceof Filter)) {
       throw SqlState.FEATURE_NOT_SUPPORTED.error(
           "RANDOM() and samples can't be in ON, a series or a correlated subquery");
     }
     return extract(node, calls.stream().distinct().toList());
-  }
-
-  private RelNode subquery(RelNode rows) {
-    int level = RelOptUtil.getVariablesUsed(rows).isEmpty() ? 0 : 1;
-    correlated += level;
-    RelNode rewritten = rows.accept(this);
-    correlated -= level;
-    return rewritten;
   }
 
   private RelNode extract(RelNode node, List<RexNode> calls) {
@@ -146,8 +129,7 @@ final class RandomCalls extends RelHomogeneousShuttle {
       // The other conditions come first, so that they can still become join keys or use an index.
       List<RexNode> early = new ArrayList<>();
       for (RexNode term : RelOptUtil.conjunctions(filter.getCondition())) {
-        (RexUtil.isDeterministic(term) && RexUtil.SubQueryFinder.find(term) == null ? early : late)
-            .add(term);
+        (RexUtil.isDeterministic(term) ? early : late).add(term);
       }
       builder.filter(early);
     }

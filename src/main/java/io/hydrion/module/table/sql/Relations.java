@@ -263,10 +263,6 @@ final class Relations {
     List<AggregateCall> calls = new ArrayList<>();
     for (var call : aggregate.getAggCallList()) {
       String name = names.get(place++);
-      if (call.getAggregation().getKind() == SqlKind.LITERAL_AGG) {
-        columns.add(scalars.translate(call.rexList.getFirst(), List.of()));
-        continue;
-      }
       if (call.getAggregation().getKind() == SqlKind.GROUPING) {
         long missing = 0;
         for (int column : call.getArgList()) {

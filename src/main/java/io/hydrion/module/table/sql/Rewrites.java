@@ -137,9 +137,7 @@ final class Rewrites {
     }
     return switch (call.getKind()) {
       case IN, NOT_IN, SOME, ALL ->
-          call.operand(1) instanceof SqlNodeList list
-              ? inArray(call, list)
-              : parent.getKind() == SqlKind.CAST ? null : Subqueries.hide(call);
+          call.operand(1) instanceof SqlNodeList list ? inArray(call, list) : null;
       case POSIX_REGEX_CASE_SENSITIVE -> regexMatch(call, "");
       case POSIX_REGEX_CASE_INSENSITIVE -> regexMatch(call, "i");
       case TABLESAMPLE -> SampleClauses.expand(call, parent);

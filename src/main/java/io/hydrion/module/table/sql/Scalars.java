@@ -34,7 +34,6 @@ import org.apache.calcite.rex.RexDynamicParam;
 import org.apache.calcite.rex.RexInputRef;
 import org.apache.calcite.rex.RexLiteral;
 import org.apache.calcite.rex.RexNode;
-import org.apache.calcite.rex.RexSubQuery;
 import org.apache.calcite.rex.RexUtil;
 import org.apache.calcite.sql.SqlOperator;
 import org.apache.calcite.sql.fun.SqlLikeOperator;
@@ -109,7 +108,6 @@ final class Scalars {
       case RexInputRef input -> columns.get(input.getIndex());
       case RexLiteral literal -> literal(literal);
       case RexDynamicParam parameter -> parameter(parameter, SqlTypes.of(parameter.getType()));
-      case RexSubQuery unused -> throw unsupported("a subquery in this place");
       case RexCall call -> call(call, columns);
       default -> throw unsupported(node.toString());
     };
@@ -318,6 +316,9 @@ final class Scalars {
     }
     return switch (name) {
       case "$CAST" -> implicitCast(a.getFirst(), SqlTypes.of(call.getType()));
+      case "$SINGLE" ->
+          Expressions.choose(
+              List.of(new Branch(Expressions.call(Function.SINGLE_ROW, a.get(1)), a.get(0))), null);
       case "$DECODE" -> Expressions.cast(a.getFirst(), Type.TEXT);
       case "NOW", "CURRENT_TIMESTAMP", "LOCALTIMESTAMP" -> {
         if (!a.isEmpty()) {

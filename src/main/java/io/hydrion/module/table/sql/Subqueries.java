@@ -1,347 +1,236 @@
 package io.hydrion.module.table.sql;
 
+import static io.hydrion.module.table.sql.Algebra.columns;
+import static io.hydrion.module.table.sql.Algebra.concat;
+import static io.hydrion.module.table.sql.Algebra.project;
+import static io.hydrion.module.table.sql.Algebra.width;
+
 import io.hydrion.module.table.data.TableException;
-import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.sql.Decorrelator.Unnested;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
-import java.util.stream.IntStream;
 import org.apache.calcite.plan.RelOptUtil;
-import org.apache.calcite.rel.RelHomogeneousShuttle;
 import org.apache.calcite.rel.RelNode;
-import org.apache.calcite.rel.core.Aggregate;
-import org.apache.calcite.rel.core.Correlate;
-import org.apache.calcite.rel.core.CorrelationId;
 import org.apache.calcite.rel.core.Filter;
 import org.apache.calcite.rel.core.Join;
 import org.apache.calcite.rel.core.JoinRelType;
 import org.apache.calcite.rel.core.Project;
+import org.apache.calcite.rel.logical.LogicalUnion;
 import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.rex.RexBuilder;
 import org.apache.calcite.rex.RexCall;
+import org.apache.calcite.rex.RexInputRef;
 import org.apache.calcite.rex.RexNode;
-import org.apache.calcite.rex.RexOver;
 import org.apache.calcite.rex.RexShuttle;
-import org.apache.calcite.rex.RexSubQuery;
 import org.apache.calcite.rex.RexUtil;
-import org.apache.calcite.sql.SqlBasicTypeNameSpec;
-import org.apache.calcite.sql.SqlCall;
-import org.apache.calcite.sql.SqlDataTypeSpec;
 import org.apache.calcite.sql.SqlKind;
-import org.apache.calcite.sql.SqlNode;
-import org.apache.calcite.sql.fun.SqlStdOperatorTable;
-import org.apache.calcite.sql.parser.SqlParserPos;
-import org.apache.calcite.sql.type.SqlTypeName;
-import org.apache.calcite.sql.type.SqlTypeUtil;
 import org.apache.calcite.util.ImmutableBitSet;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Works around Calcite's bugs in subquery rewriting, by transforming or rejecting the affected
- * subqueries.
+ * Turns each {@link Subquery} and {@link Lateral} of a plan into joins. This class chooses the
+ * outer rows for a subquery, {@link SubqueryJoins} joins it to them, and {@link Decorrelator}
+ * removes its references to them.
  */
 final class Subqueries {
   private Subqueries() {}
 
-  /**
-   * Wraps a comparison with a subquery, such as IN or ANY, in a cast that Calcite cannot simplify.
-   * Calcite would wrongly assume that the result is NULL only if the left side is. Returns null for
-   * a comparison with a value list.
-   */
-  static @Nullable SqlNode hide(SqlCall test) {
-    SqlParserPos position = test.getParserPosition();
-    SqlNode type =
-        new SqlDataTypeSpec(new SqlBasicTypeNameSpec(SqlTypeName.BOOLEAN, position), position);
-    return test.operand(1).isA(SqlKind.QUERY)
-        ? SqlStdOperatorTable.CAST.createCall(position, test, type)
-        : null;
+  /** Returns the plan without subqueries, and with a {@link Barrier} above each window. */
+  static RelNode remove(RelNode node) {
+    if (node instanceof Filter filter
+        && (Subquery.isIn(filter.getCondition()) || hasLateral(filter.getInput()))) {
+      return removeAndFilter(filter.getInput(), RelOptUtil.conjunctions(filter.getCondition()));
+    }
+    List<RelNode> inputs = node.getInputs().stream().map(Subqueries::remove).toList();
+    return withInputs(node, inputs);
   }
 
-  /**
-   * Removes the casts that {@link #hide} put around subqueries in filter and join conditions, so
-   * that they can become plain joins.
-   */
-  private static RelNode reveal(RelNode node) {
-    if (!(node instanceof Filter || node instanceof Join)) {
-      return node;
+  /** Removes the subqueries of an operator whose inputs have none left. */
+  private static RelNode withInputs(RelNode node, List<RelNode> inputs) {
+    RelNode plain;
+    if (node instanceof Join join && inputs.getLast() instanceof Lateral right) {
+      plain = lateralJoin(join, inputs.getFirst(), right);
+    } else if (!Algebra.contains(node, Subquery::isCall)) {
+      plain = inputs.equals(node.getInputs()) ? node : node.copy(node.getTraitSet(), inputs);
+    } else if (node instanceof Join join) {
+      plain = join(inputs.getFirst(), inputs.getLast(), join.getJoinType(), join.getCondition());
+    } else if (node instanceof Project project) {
+      SubqueryJoins joins = new SubqueryJoins(inputs.getFirst());
+      List<RexNode> columns =
+          project.getProjects().stream().map(column -> joins.replace(column, false)).toList();
+      plain = project(joins.rows(), columns, project.getRowType());
+    } else {
+      throw Scalars.unsupported("a subquery in this place");
     }
-    return node.accept(
+    return plain instanceof Project project && project.containsOver() ? new Barrier(plain) : plain;
+  }
+
+  // ---- filters
+
+  /**
+   * Removes the subqueries of a plan and of a filter above it. Two kinds of terms first move to the
+   * input of a join that they concern: those that may reduce the outer rows of a lateral join, and
+   * comparisons with constant subqueries, which could not be moved once these are joins.
+   */
+  private static RelNode removeAndFilter(RelNode plan, List<RexNode> terms) {
+    if (!(plan instanceof Join join)) {
+      return filter(remove(plan), terms);
+    }
+    int width = width(join.getLeft());
+    boolean hasLateral = hasLateral(join);
+    boolean canGoRight =
+        join.getJoinType().canPushRightFromAbove() && !(join.getRight() instanceof Lateral);
+    List<RexNode> left = new ArrayList<>();
+    List<RexNode> right = new ArrayList<>();
+    List<RexNode> above = new ArrayList<>();
+    for (RexNode term : terms) {
+      ImmutableBitSet used = RelOptUtil.InputFinder.bits(term);
+      boolean moves =
+          !used.isEmpty()
+              && (Subquery.isIn(term) ? !Algebra.contains(term, Subqueries::varies) : hasLateral);
+      if (moves && used.length() <= width && join.getJoinType().canPushLeftFromAbove()) {
+        left.add(term);
+      } else if (moves && used.nth(0) >= width && canGoRight) {
+        right.add(RexUtil.shift(term, -width));
+      } else {
+        above.add(term);
+      }
+    }
+    List<RelNode> inputs =
+        List.of(removeAndFilter(join.getLeft(), left), removeAndFilter(join.getRight(), right));
+    return filter(withInputs(join, inputs), above);
+  }
+
+  /** Whether an expression is a subquery whose value depends on the outer row. */
+  private static boolean varies(RexNode expression) {
+    return Subquery.isCall(expression) && !((RexCall) expression).getOperands().isEmpty();
+  }
+
+  private static boolean hasLateral(RelNode plan) {
+    return plan instanceof Lateral
+        || (plan instanceof Join && plan.getInputs().stream().anyMatch(Subqueries::hasLateral));
+  }
+
+  /** Creates a filter. Its subqueries are evaluated for the rows that the other terms leave. */
+  private static RelNode filter(RelNode input, List<RexNode> terms) {
+    RelNode rows = Algebra.filter(input, terms.stream().filter(t -> !Subquery.isIn(t)).toList());
+    SubqueryJoins joins = new SubqueryJoins(rows);
+    List<RexNode> others =
+        terms.stream().filter(Subquery::isIn).map(term -> joins.replace(term, true)).toList();
+    return others.isEmpty() ? rows : project(Algebra.filter(joins.rows(), others), columns(input));
+  }
+
+  // ---- joins
+
+  private static RelNode lateralJoin(Join join, RelNode left, Lateral right) {
+    if (join.getJoinType().generatesNullsOnLeft()) {
+      throw TableException.invalid("a RIGHT or FULL join can't be LATERAL");
+    }
+    Decorrelator decorrelator = new Decorrelator(left, right.outer);
+    Unnested keyed = decorrelator.keyed(decorrelator.unnest(right.getInput()));
+    RexNode on =
+        RexUtil.composeConjunction(
+            join.getCluster().getRexBuilder(),
+            concat(decorrelator.on(left, keyed), List.of(join.getCondition())));
+    RelNode joined = join(left, keyed.rows(), join.getJoinType(), on);
+    SubqueryJoins.checkSize(joined);
+    return project(joined, columns(joined), join.getRowType());
+  }
+
+  /** Creates a join whose condition may have subqueries. */
+  private static RelNode join(RelNode left, RelNode right, JoinRelType type, RexNode on) {
+    if (type == JoinRelType.INNER) {
+      return filter(Algebra.join(left, right, type, List.of()), RelOptUtil.conjunctions(on));
+    }
+    int width = width(left);
+    boolean needsPairs =
+        Algebra.contains(
+            on,
+            part ->
+                Subquery.isCall(part)
+                    && !isOverLeft(part, width)
+                    && RelOptUtil.InputFinder.bits(part).nth(0) < width);
+    return needsPairs ? outerJoinInParts(left, right, type, on) : outerJoin(left, right, type, on);
+  }
+
+  private static boolean isOverLeft(RexNode expression, int width) {
+    return RelOptUtil.InputFinder.bits(expression).length() <= width;
+  }
+
+  /** Creates an outer join, each of whose subqueries is joined to the one input that it uses. */
+  private static RelNode outerJoin(RelNode left, RelNode right, JoinRelType type, RexNode on) {
+    int width = width(left);
+    SubqueryJoins leftJoins = new SubqueryJoins(left);
+    SubqueryJoins rightJoins = new SubqueryJoins(right);
+    RexShuttle replacer =
         new RexShuttle() {
+          @Override
+          public RexNode visitInputRef(RexInputRef column) {
+            return RexUtil.shift(column, width, width(leftJoins.rows()) - width);
+          }
+
           @Override
           public RexNode visitCall(RexCall call) {
-            if (call.getOperator().equals(Operators.CAST)
-                && SqlTypeUtil.isBoolean(call.getType())) {
-              RexNode test = call.getOperands().getFirst();
-              if ((test.isA(SqlKind.NOT) ? RexUtil.not(test) : test)
-                  .isA(Set.of(SqlKind.IN, SqlKind.SOME))) {
-                return test;
-              }
+            if (!Subquery.isCall(call)) {
+              return super.visitCall(call);
             }
-            return super.visitCall(call);
+            return isOverLeft(call, width)
+                ? leftJoins.replace(call, false)
+                : RexUtil.shift(
+                    rightJoins.replace(RexUtil.shift(call, -width), false),
+                    width(leftJoins.rows()));
           }
-        });
+        };
+    on.accept(replacer); // adds the joins, which decide where the right columns begin
+    RexNode plain = on.accept(replacer);
+    RelNode joined = Algebra.join(leftJoins.rows(), rightJoins.rows(), type, List.of(plain));
+    return project(
+        joined,
+        concat(columns(joined, 0, width), columns(joined, width(leftJoins.rows()), width(right))));
   }
 
-  /**
-   * Rewrites the subqueries of a plan into forms that Calcite removes correctly.
-   *
-   * @throws TableException for one that has no such form
-   */
-  static RelNode normalize(RelNode plan) {
-    return plan.accept(
-        new RelHomogeneousShuttle() {
-          @Override
-          public RelNode visit(RelNode original) {
-            RelNode node = reveal(super.visit(original));
-            List<RexNode> conditions =
-                node instanceof Filter filter
-                    ? RelOptUtil.conjunctions(filter.getCondition())
-                    : List.of();
-            RelNode normal =
-                node.accept(
-                    new RexShuttle() {
-                      @Override
-                      public RexNode visitOver(RexOver over) {
-                        if (!subqueriesOf(over).isEmpty()) {
-                          throw TableException.invalid(
-                              "a window function can't have a subquery: put it in FROM");
-                        }
-                        return super.visitOver(over);
-                      }
-
-                      @Override
-                      public RexNode visitSubQuery(RexSubQuery subquery) {
-                        check(subquery, conditions.contains(subquery));
-                        RexNode test = normalize((RexSubQuery) super.visitSubQuery(subquery));
-                        return subquery.getKind() == SqlKind.IN
-                                && subquery.getType().isNullable()
-                                && !isTerm(subquery, node)
-                            ? threeValued(test, node.getCluster().getRexBuilder())
-                            : test;
-                      }
-                    });
-            if (normal instanceof Join join) {
-              checkJoin(join);
-            }
-            return normal instanceof Project project && project.containsOver()
-                ? new Barrier(normal)
-                : normal;
-          }
-        });
-  }
-
-  /**
-   * Rewrites {@code <> SOME} as {@code < SOME OR > SOME}, because Calcite's own expansion looks up
-   * columns by names that may be ambiguous.
-   */
-  private static RexNode normalize(RexSubQuery subquery) {
-    RelNode rows = normalize(subquery.rel);
-    if (!subquery.getOperator().equals(SqlStdOperatorTable.SOME_NE)) {
-      // Hide a constant NULL, for which Calcite ignores that a correlated subquery may be empty.
-      RexBuilder builder = rows.getCluster().getRexBuilder();
-      List<RexNode> left = new ArrayList<>(subquery.operands);
-      left.replaceAll(
-          value ->
-              RexUtil.isNullLiteral(value, true)
-                  ? builder.makeCall(value.getType(), Operators.CAST, List.of(value))
-                  : value);
-      return subquery.clone(subquery.getType(), left).clone(rows);
-    }
-    return rows.getCluster()
-        .getRexBuilder()
-        .makeCall(
-            SqlStdOperatorTable.OR,
-            RexSubQuery.some(rows, subquery.operands, SqlStdOperatorTable.SOME_LT),
-            RexSubQuery.some(rows, subquery.operands, SqlStdOperatorTable.SOME_GT));
-  }
-
-  /**
-   * Returns whether a subquery, or its negation, is a top-level AND term of a WHERE or ON
-   * condition.
-   */
-  private static boolean isTerm(RexSubQuery subquery, RelNode node) {
-    List<RexNode> terms = new ArrayList<>();
-    RexNode condition =
-        node instanceof Filter filter
-            ? filter.getCondition()
-            : node instanceof Join join ? join.getCondition() : null;
-    RelOptUtil.decomposeConjunction(condition, terms);
-    return terms.contains(subquery) || terms.contains(RexUtil.not(subquery));
-  }
-
-  /**
-   * Wraps a subquery test in a CASE to preserve three-valued logic. Under IS TRUE and similar
-   * operators, Calcite would treat an unknown IN result as true, but it does not inside a CASE. The
-   * casts keep Calcite from simplifying the CASE away.
-   */
-  private static RexNode threeValued(RexNode test, RexBuilder builder) {
-    RelDataType number = ((SqlTypes) builder.getTypeFactory()).of(Type.I64, true);
-    RexNode choice =
-        builder.makeCall(
-            SqlStdOperatorTable.CASE,
-            builder.makeCall(Operators.CAST, builder.makeLiteral(true)),
-            builder.makeCall(number, Operators.CAST, List.of(test)),
-            builder.makeNullLiteral(number));
-    return builder.makeCall(test.getType(), Operators.CAST, List.of(choice));
-  }
-
-  private static List<RexSubQuery> subqueriesOf(RexNode expression) {
-    List<RexSubQuery> all = new ArrayList<>();
-    expression.accept(
-        new RexShuttle() {
-          @Override
-          public RexNode visitSubQuery(RexSubQuery subquery) {
-            all.add(subquery);
-            return super.visitSubQuery(subquery);
-          }
-        });
-    return all;
-  }
-
-  private static boolean isCorrelated(RexSubQuery subquery) {
-    return !RelOptUtil.getVariablesUsed(subquery.rel).isEmpty();
-  }
-
-  /**
-   * Rejects an ON condition with several subqueries if any is correlated. After rewriting the
-   * first, Calcite loses the outer references of the others.
-   */
-  private static void checkJoin(Join join) {
-    List<RexSubQuery> all = subqueriesOf(join.getCondition());
-    if (all.size() > 1 && all.stream().anyMatch(Subqueries::isCorrelated)) {
-      throw TableException.invalid(
-          "a correlated subquery in ON must be the only one there, and not = ALL or <> ANY");
-    }
-  }
-
-  private static void check(RexSubQuery subquery, boolean isCondition) {
-    // Reject a correlated subquery on the left of IN. Calcite would move it into a join condition,
-    // where its outer references are lost.
-    if (subquery.getKind() == SqlKind.IN
-        && subquery.getOperands().stream()
-            .flatMap(left -> subqueriesOf(left).stream())
-            .anyMatch(Subqueries::isCorrelated)) {
-      throw TableException.invalid(
-          "a correlated subquery can't be left of IN, = ANY or <> ALL: use EXISTS");
-    }
-    if (subquery.getOperands().size() < 2) {
-      return;
-    }
-    if (subquery.getKind() == SqlKind.SOME) {
-      throw TableException.invalid("ANY and ALL compare one column: use EXISTS");
-    }
-    if (subquery.getType().isNullable() && !isCondition) {
-      throw TableException.invalid(
-          "IN with several nullable columns must be a plain condition in WHERE: use EXISTS");
-    }
-  }
-
-  /**
-   * Whether Calcite's decorrelation, whose plans have fewer joins than those of {@link
-   * Decorrelator}, is right for all subqueries of a plan.
-   */
-  static boolean areSimple(RelNode plan) {
-    if (plan instanceof Correlate join) {
-      return areSimple(join.getLeft()) && isSimple(join);
-    }
-    // Calcite shifts the columns in the condition of a join whose right side it decorrelates.
-    return !(plan instanceof Aggregate groups && !hasPlainKeys(groups))
-        && !(plan instanceof Join join && hasCorrelate(join.getRight()))
-        && plan.getInputs().stream().allMatch(Subqueries::areSimple);
-  }
-
-  private static boolean hasCorrelate(RelNode plan) {
-    return plan instanceof Correlate
-        || plan.getInputs().stream().anyMatch(Subqueries::hasCorrelate);
-  }
-
-  /**
-   * Returns whether a correlated subquery has one filter by the outer row, followed by at most one
-   * aggregation. Of several such filters, Calcite may lose a condition.
-   */
-  private static boolean isSimple(Correlate join) {
-    RelNode rows = join.getRight();
-    while (rows instanceof Project project && isPlain(project)) {
-      rows = project.getInput();
-    }
-    if (rows instanceof Aggregate groups
-        && hasPlainCalls(groups)
-        && (groups.getGroupCount() > 0 || join.getJoinType() == JoinRelType.LEFT)) {
-      rows = groups.getInput();
-    }
-    CorrelationId row = join.getCorrelationId();
-    List<Filter> filters = new ArrayList<>();
-    while (rows instanceof Filter || (rows instanceof Project project && isPlain(project))) {
-      if (rows instanceof Filter filter && RexUtil.containsCorrelation(filter.getCondition())) {
-        filters.add(filter);
-      }
-      rows = rows.getInput(0);
-    }
-    return filters.size() == 1
-        && refersTo(row, filters.getFirst())
-        && equatesEachValueOnce(filters.getFirst())
-        && !(rows instanceof Correlate)
-        && !refersTo(row, rows)
-        && areSimple(rows);
-  }
-
-  /**
-   * Calcite replaces an outer column by the value that it is equated with. That goes wrong if two
-   * equalities share an operand, as in {@code a = outer.x AND a = outer.y}.
-   */
-  private static boolean equatesEachValueOnce(Filter filter) {
-    List<RexNode> operands =
-        RelOptUtil.conjunctions(filter.getCondition()).stream()
-            .filter(term -> term.isA(Set.of(SqlKind.EQUALS, SqlKind.IS_NOT_DISTINCT_FROM)))
-            .filter(RexUtil::containsCorrelation)
-            .flatMap(term -> ((RexCall) term).getOperands().stream())
+  /** Creates an outer join as the union of the inner join and the rows without a match. */
+  private static RelNode outerJoinInParts(
+      RelNode left, RelNode right, JoinRelType type, RexNode on) {
+    RexBuilder builder = left.getCluster().getRexBuilder();
+    RelDataType row = Algebra.join(left, right, type, List.of()).getRowType();
+    List<RexNode> nulls =
+        row.getFieldList().stream()
+            .<RexNode>map(f -> builder.makeNullLiteral(f.getType()))
             .toList();
-    return Set.copyOf(operands).size() == operands.size();
+    RelNode matches = join(left, right, JoinRelType.INNER, on);
+    List<RelNode> parts = new ArrayList<>(List.of(project(matches, columns(matches), row)));
+    if (type.generatesNullsOnRight()) {
+      List<RexNode> columns = concat(columns(left), nulls.subList(width(left), nulls.size()));
+      parts.add(project(unmatched(left, 0, right, width(left), on), columns, row));
+    }
+    if (type.generatesNullsOnLeft()) {
+      List<RexNode> columns = concat(nulls.subList(0, width(left)), columns(right));
+      parts.add(project(unmatched(right, width(left), left, 0, on), columns, row));
+    }
+    return LogicalUnion.create(parts, true);
   }
 
   /**
-   * Returns whether Calcite's decorrelator is safe for an aggregation. It drops constant group keys
-   * anywhere in the plan, which wrongly yields a row for empty input.
+   * Returns the rows of a join's input that match none of the other input.
+   *
+   * @param start the position of the input's first column in the condition, like {@code otherStart}
    */
-  private static boolean hasPlainKeys(Aggregate groups) {
-    return hasPlainCalls(groups)
-        && (groups.getGroupCount() == 0
-            || groups.getGroupSet().intersects(variables(groups.getInput())));
-  }
-
-  /** Calcite's decorrelator mishandles grouping sets, and an aggregate's ORDER BY or constants. */
-  private static boolean hasPlainCalls(Aggregate groups) {
-    return groups.getGroupSets().size() == 1
-        && groups.getAggCallList().stream()
-            .allMatch(
-                call -> call.getArgList().size() < 2 && call.getCollation().getKeys().isEmpty());
-  }
-
-  /** Returns the output columns of a plan node that are not computed from constants alone. */
-  private static ImmutableBitSet variables(RelNode node) {
-    if (node instanceof Project project) {
-      ImmutableBitSet inputs = variables(project.getInput());
-      return ImmutableBitSet.of(
-          IntStream.range(0, project.getProjects().size())
-              .filter(
-                  i -> RelOptUtil.InputFinder.bits(project.getProjects().get(i)).intersects(inputs))
-              .toArray());
-    }
-    return node instanceof Filter filter
-        ? variables(filter.getInput())
-        : ImmutableBitSet.range(node.getRowType().getFieldCount());
-  }
-
-  private static boolean isPlain(Project project) {
-    return !project.containsOver()
-        && project.getProjects().stream().noneMatch(RexUtil::containsCorrelation);
-  }
-
-  /** Whether an operator or its inputs refer to a row of an outer query. */
-  static boolean refersTo(CorrelationId row, RelNode node) {
-    RelOptUtil.VariableUsedVisitor used = new RelOptUtil.VariableUsedVisitor(null);
-    node.accept(used);
-    return used.variables.contains(row)
-        || node.getInputs().stream().anyMatch(input -> refersTo(row, input));
+  private static RelNode unmatched(
+      RelNode input, int start, RelNode other, int otherStart, RexNode on) {
+    OuterValues outer = new OuterValues();
+    RexNode correlated =
+        on.accept(
+            new RexShuttle() {
+              @Override
+              public RexNode visitInputRef(RexInputRef column) {
+                int own = column.getIndex() - start;
+                return own >= 0 && own < width(input)
+                    ? outer.parameter(RexUtil.shift(column, -start), input.getCluster())
+                    : RexUtil.shift(column, -otherStart);
+              }
+            });
+    RelNode matches = filter(other, RelOptUtil.conjunctions(correlated));
+    return filter(
+        input, List.of(RexUtil.not(Subquery.call(SqlKind.EXISTS, List.of(), matches, outer))));
   }
 }

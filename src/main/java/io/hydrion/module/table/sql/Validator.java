@@ -34,6 +34,7 @@ import org.apache.calcite.sql.fun.SqlCase;
 import org.apache.calcite.sql.parser.SqlParserPos;
 import org.apache.calcite.sql.type.SqlTypeName;
 import org.apache.calcite.sql.type.SqlTypeUtil;
+import org.apache.calcite.sql.validate.AggregatingSelectScope;
 import org.apache.calcite.sql.validate.DelegatingScope;
 import org.apache.calcite.sql.validate.IdentifierNamespace;
 import org.apache.calcite.sql.validate.ListScope;
@@ -465,6 +466,17 @@ final class Validator extends SqlValidatorImpl {
       select.setHaving(names(select).having(select.getHaving(), groups));
     }
     super.validateHavingClause(select);
+  }
+
+  /** In a grouped query, Calcite expands an expression only to compare it with the keys. */
+  @Override
+  public SqlNode expand(SqlNode expression, SqlValidatorScope scope) {
+    SqlNode expanded = super.expand(expression, scope);
+    return scope instanceof AggregatingSelectScope
+            && scope.getNode() instanceof SqlSelect select
+            && scope == getSelectScope(select)
+        ? names(select).withoutOuterColumns(expanded)
+        : expanded;
   }
 
   @Override

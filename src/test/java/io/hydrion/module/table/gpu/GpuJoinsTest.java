@@ -109,6 +109,12 @@ class GpuJoinsTest extends GpuFixture {
   }
 
   @Test
+  void subqueryWithSeveralRows_runsIfNoRowAsksForThem() {
+    String query = "SELECT id, (SELECT x FROM t i WHERE i.k = o.id) FROM t o WHERE id >= 3";
+    assertSame(sql(query, numbers(100, i -> i < 50 ? i % 3 : i)));
+  }
+
+  @Test
   void subqueryWithSeveralRows_isLeftToTheCpu() {
     Plan plan = sql("SELECT (SELECT x FROM t WHERE k = 1) FROM t", numbers(100, i -> i % 3));
     assertThatThrownBy(() -> onGpu(plan))

@@ -159,6 +159,9 @@ class DialectTest {
           SELECT 1 FROM t JOIN u ON RANDOM() < 0.5 > can't be in ON
           SELECT (SELECT c FROM u WHERE c < b ORDER BY RANDOM() LIMIT 1) FROM t > correlated
           SELECT 1 FROM t, LATERAL (SELECT a + RANDOM()) v > correlated
+          SELECT (SELECT COUNT(*) FROM generate_series(1, a) v) FROM t > series of an outer column
+          SELECT 1 FROM t HAVING EXISTS (SELECT RANK() OVER (ORDER BY c) FROM u) > HAVING
+          SELECT 1 FROM generate_series(1, (SELECT 2)) v > in this place
           SELECT 1 FROM t, u USING SAMPLE 1 > join can't be sampled
           SELECT 1 FROM t TABLESAMPLE SYSTEM (1) REPEATABLE (1) > seed
           SELECT 1 FROM t USING SAMPLE 101% > constant size
@@ -176,13 +179,8 @@ class DialectTest {
           SELECT -a AS a FROM t WINDOW a AS () ORDER BY a + 0 > both a window
           SELECT 'true' LIKE 'true' = ANY (SELECT TRUE) > brackets
           SELECT TRUE BETWEEN TRUE AND FALSE = ANY (SELECT TRUE) > brackets
-          SELECT 1 FROM t LEFT JOIN u ON b != ANY (SELECT c FROM u WHERE a < b) > only one
-          SELECT 1 FROM t LEFT JOIN u ON b + c IN (SELECT a FROM t) > in this place
-          SELECT (a < ANY (SELECT c FROM u WHERE a < b)) OR (a = ALL (SELECT c FROM u WHERE b - a != 1)) = ANY (SELECT c < 2 FROM u) FROM t > left of IN
-          SELECT a FROM t WHERE 1 + (SELECT MAX(c) FROM u WHERE c < b) NOT IN (SELECT c FROM u) > left of IN
           SELECT EXTRACT(EPOCH FROM NOW() - 1) > whole days
           SELECT EXTRACT(EPOCH FROM CURRENT_DATE - 1.5) > whole days
-          SELECT SUM((SELECT MAX(c) FROM u)) OVER () FROM t > put it in FROM
           SELECT 7 // 2 > neither a comment
           SELECT * FROM t GROUP BY ALL > name the columns
           SELECT (SELECT MAX(c) FROM u WHERE c < b) FROM t GROUP BY ALL > name the keys

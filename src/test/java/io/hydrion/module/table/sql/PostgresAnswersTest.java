@@ -3,10 +3,10 @@ package io.hydrion.module.table.sql;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.testing.Integration;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.SQLException;
-import java.util.List;
 import org.assertj.core.api.SoftAssertions;
 import org.junit.jupiter.api.Test;
 
@@ -16,18 +16,26 @@ class PostgresAnswersTest extends SqlPortFixture {
   @Test
   void statements_haveTheSameAnswersOrAreRefused() throws Exception {
     Postgres postgres = postgres();
-    List<String> lines =
-        Files.readAllLines(Path.of("src/test/resources/table/postgres-answers.sql"));
-    SoftAssertions softly = new SoftAssertions();
     for (String zone : Postgres.ZONES) {
       postgres.set("DateStyle = 'ISO, MDY'");
       postgres.set("TIME ZONE '" + zone + "'");
-      for (String line :
-          lines.stream().filter(line -> !line.isBlank() && !line.startsWith("--")).toList()) {
+      runAll(postgres, "postgres-answers.sql");
+    }
+  }
+
+  @Test
+  void subqueries_haveTheSameAnswersOrAreRefused() throws Exception {
+    runAll(postgres(), "postgres-subqueries.sql");
+  }
+
+  private void runAll(Postgres postgres, String file) throws IOException {
+    SoftAssertions softly = new SoftAssertions();
+    for (String line : Files.readAllLines(Path.of("src/test/resources/table", file))) {
+      if (!line.isBlank() && !line.startsWith("--")) {
         softly.check(() -> run(postgres, line));
       }
-      softly.assertAll();
     }
+    softly.assertAll();
   }
 
   private void run(Postgres postgres, String line) throws SQLException {
@@ -35,7 +43,7 @@ class PostgresAnswersTest extends SqlPortFixture {
       postgres.set(line.substring("SET ".length()));
     } else if (line.endsWith("-- refused")) {
       assertThat(postgres.isRefused(line)).as(line).isTrue();
-    } else if (line.matches("(SELECT|VALUES|WITH|SHOW) .*")) {
+    } else if (line.matches("\\(*(SELECT|VALUES|WITH|SHOW) .*")) {
       Postgres.Verdict verdict = postgres.compare(line, line.contains("ORDER BY"));
       assertThat(verdict).as("%s: %s", line, postgres.error).isEqualTo(Postgres.Verdict.SAME);
     } else {

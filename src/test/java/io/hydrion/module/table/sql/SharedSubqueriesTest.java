@@ -101,6 +101,45 @@ class SharedSubqueriesTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "SELECT id FROM t WHERE NOT EXISTS (SELECT 1 FROM u WHERE u.k = t.id AND u.x > 1)",
+        "SELECT id FROM t WHERE k NOT IN (SELECT k FROM u WHERE u.id = t.id)",
+        "SELECT COALESCE((SELECT x FROM u WHERE u.id IS NOT DISTINCT FROM t.k), 0) FROM t",
+        "SELECT (SELECT COUNT(*) + t.x FROM u WHERE u.k = t.id AND u.id = t.k) FROM t"
+      })
+  void subqueryThatIsCorrelatedByEqualities_readsTheOuterRowsOnce(String sql) {
+    assertThat(explain(sql)).containsOnlyOnce("Scan t").doesNotContain("Shared");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "k IN (SELECT k FROM u)",
+        "EXISTS (SELECT 1 FROM u WHERE u.k = t.id)",
+        "x > (SELECT AVG(x) FROM u WHERE u.k = t.k)"
+      })
+  void subqueryThatFiltersRows_isAnInnerJoin_whichCanBeReordered(String condition) {
+    assertThat(explain("SELECT id FROM t WHERE " + condition))
+        .containsOnlyOnce("Join")
+        .contains("Join INNER on");
+  }
+
+  @Test
+  void lateralJoin_isEvaluatedOnlyForTheRowsThatWhereLeaves() {
+    String sql =
+        """
+        SELECT l.id FROM t a, t b, LATERAL (SELECT id FROM u WHERE u.k < a.k + b.k LIMIT 1) l
+        WHERE a.id = b.id AND a.id = 7
+        """;
+    assertThat(explain(sql).lines())
+        .filteredOn(line -> line.contains("Aggregate"))
+        .singleElement()
+        .asString()
+        .endsWith("(about 1 rows)");
+  }
+
   @Test
   void windowOfCorrelatedSubquery_isComputedOnce() {
     assertThat(

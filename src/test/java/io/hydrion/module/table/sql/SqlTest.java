@@ -358,7 +358,14 @@ class SqlTest {
       {"SELECT id FROM people" + " EXCEPT ALL SELECT 1".repeat(40), "deeper than 250"},
       {doubling.toString(), "too complex"},
       {
-        "SELECT 1" + " FROM tasks WHERE 1 = ALL (SELECT 1".repeat(30) + ")".repeat(30),
+        "SELECT 1"
+            + " FROM tasks WHERE 1 NOT IN (SELECT person".repeat(30)
+            + " FROM tasks)"
+            + ")".repeat(29),
+        "too complex"
+      },
+      {
+        "SELECT " + "(".repeat(30) + "TRUE" + " = ALL (SELECT rank > 1 FROM people))".repeat(30),
         "too complex"
       },
       {"SELECT id" + " + id".repeat(1000) + " FROM people", "deeper than 250"},
@@ -463,8 +470,6 @@ class SqlTest {
       {"SELECT x FROM people", "column 8: Column 'x' not found"},
       {"SELECT id FROM peeple", "'peeple' is not among the keys of the query"},
       {"SELECT id FROM", "line 1, column 11"},
-      {"SELECT (boss, rank) IN (SELECT boss, rank FROM people) FROM people", "use EXISTS"},
-      {"SELECT id FROM people WHERE (boss, rank) NOT IN (SELECT 1, task FROM tasks)", "use EXISTS"},
       {"SELECT (id, id) < ANY (SELECT task, task FROM tasks) FROM people", "one column"},
       {"SELECT TIMESTAMPADD(NANOSECOND, 1, seen) FROM people", "NANOSECOND"},
       {"SELECT \"TIMESTAMPDIFF\"(name, born, seen) FROM people", "the unit must be"},
