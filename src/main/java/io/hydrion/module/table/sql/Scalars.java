@@ -316,10 +316,10 @@ final class Scalars {
     }
     return switch (name) {
       case "$CAST" -> implicitCast(a.getFirst(), SqlTypes.of(call.getType()));
+      case "$DECODE" -> Expressions.cast(a.getFirst(), Type.TEXT);
       case "$SINGLE" ->
           Expressions.choose(
               List.of(new Branch(Expressions.call(Function.SINGLE_ROW, a.get(1)), a.get(0))), null);
-      case "$DECODE" -> Expressions.cast(a.getFirst(), Type.TEXT);
       case "NOW", "CURRENT_TIMESTAMP", "LOCALTIMESTAMP" -> {
         if (!a.isEmpty()) {
           throw unsupported(call.toString());
