@@ -53,7 +53,13 @@ final class TlsTransport extends ChannelDuplexHandler {
     if (held == null) {
       held = new PendingWriteQueue(ctx);
     }
+    boolean wasWritable = ctx.channel().isWritable();
     held.add(message, promise);
+    // The queue reports this only in a later task, when the channel may be writable again. HTTP/2
+    // would then see no change, and never resume the streams that began in between.
+    if (wasWritable && !ctx.channel().isWritable()) {
+      ctx.fireChannelWritabilityChanged();
+    }
   }
 
   @Override

@@ -25,6 +25,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -85,6 +87,29 @@ class HttpsTest {
     assertThatThrownBy(() -> get("http", null, "/health")).isInstanceOf(IOException.class);
     admin.configSet("tls-auth-clients", "no");
     assertThat(get("https", null, "/health").statusCode()).isEqualTo(200);
+  }
+
+  /** A browser asks for the console's files in this way. */
+  @Test
+  void http2Requests_thatArriveWhileTheOutputIsFull_areAnswered() throws Exception {
+    start();
+    URI file = URI.create("https://127.0.0.1:" + server.httpPort() + "/console/codemirror-sql.js");
+    HttpRequest request = HttpRequest.newBuilder(file).build();
+    HttpClient client = HttpClient.newBuilder().sslContext(ours.client(ours, "alice")).build();
+    try {
+      String content = client.send(request, HttpResponse.BodyHandlers.ofString()).body();
+      for (int round = 0; round < 2; round++) {
+        var responses =
+            Stream.generate(() -> client.sendAsync(request, HttpResponse.BodyHandlers.ofString()))
+                .limit(20)
+                .toList();
+        for (var response : responses) {
+          assertThat(response.get(20, TimeUnit.SECONDS).body()).isEqualTo(content);
+        }
+      }
+    } finally {
+      client.shutdownNow();
+    }
   }
 
   @Test
