@@ -126,8 +126,9 @@ final class SessionSettings {
         return setting;
       }
     }
+    String advice = name.equals("tables") ? ": information_schema.tables lists the tables" : "";
     throw new PostgresException(
-        UNKNOWN_SETTING, "unrecognized configuration parameter \"" + name + "\"");
+        UNKNOWN_SETTING, "unrecognized configuration parameter \"" + name + "\"" + advice);
   }
 
   /** Applies the parameters of the StartupMessage, to which RESET returns. */

@@ -15,6 +15,7 @@ import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.Placeholders;
 import io.hydrion.module.table.sql.text.SqlStatements;
 import io.hydrion.module.table.sql.text.TableName;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.io.StringReader;
 import java.util.ArrayList;
@@ -70,6 +71,7 @@ import org.apache.calcite.sql.SqlSelect;
 import org.apache.calcite.sql.parser.SqlAbstractParserImpl;
 import org.apache.calcite.sql.parser.SqlParseException;
 import org.apache.calcite.sql.parser.SqlParser;
+import org.apache.calcite.sql.parser.babel.ParseException;
 import org.apache.calcite.sql.parser.babel.SqlBabelParserImpl;
 import org.apache.calcite.sql.parser.babel.Token;
 import org.apache.calcite.sql.parser.babel.TokenMgrError;
@@ -311,7 +313,7 @@ final class Planner {
         tokens.add(lexer.getNextToken());
       } while (tokens.getLast().kind != SqlBabelParserImpl.EOF);
     } catch (TokenMgrError e) {
-      throw SqlState.SYNTAX_ERROR.error("%s", String.valueOf(e.getMessage()));
+      throw SyntaxErrors.of(e);
     }
     return tokens;
   }
@@ -494,6 +496,26 @@ final class Planner {
     return SqlParser.create(query + " ", PARSER).parseQuery();
   }
 
+  private static SqlNode parse(String text, List<Token> tokens) throws SqlParseException {
+    try {
+      return parse(text);
+    } catch (SqlParseException e) {
+      if (e.getCause() instanceof ParseException && e.getPos() != null) {
+        throw SyntaxErrors.of(tokens, e.getPos(), Planner::parses);
+      }
+      throw e;
+    }
+  }
+
+  private static boolean parses(String text) {
+    try {
+      parse(text);
+      return true;
+    } catch (SqlParseException | TableException e) {
+      return false;
+    }
+  }
+
   private static Sql.Statement prepare(
       String text, Map<String, Scan> tables, Map<Integer, Type> declared, Runnable check)
       throws SqlParseException {
@@ -504,6 +526,11 @@ final class Planner {
           "%s is not supported in SQL: use TABLE.ALTER for columns, RENAME for tables, and ACL"
               + " SETUSER for permissions",
           tokens.getFirst().image);
+    }
+    if (tokens.getFirst().kind == SqlBabelParserImpl.SHOW) {
+      throw SqlState.FEATURE_NOT_SUPPORTED.error(
+          "SHOW is not supported here: list tables with the command SCAN 0 TYPE table, and the"
+              + " columns of one with the statement DESCRIBE name");
     }
     if (tokens.getFirst().kind == SqlBabelParserImpl.IDENTIFIER) {
       throw SqlState.SYNTAX_ERROR.error(
@@ -517,10 +544,10 @@ final class Planner {
             .filter(PostgresSyntax::isPlaceholder)
             .map(token -> placeholders.index(token.image))
             .toList();
-    SqlNode parsed = parse(text);
+    SqlNode parsed = parse(text, tokens);
     if (!parsed.isA(SqlKind.QUERY)) {
       throw SqlState.FEATURE_NOT_SUPPORTED.error(
-          "only queries can be run, not %s", parsed.getKind());
+          "only queries can be run, not %s", Bytes.upper(tokens.getFirst().image));
     }
     adapt(parsed, 0, new ColumnNames(tokens));
     Rewrites.unifyPlaceholders(parsed, indexes, new HashMap<>());

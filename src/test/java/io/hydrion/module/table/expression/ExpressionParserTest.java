@@ -100,10 +100,10 @@ class ExpressionParserTest {
       quoteCharacter = '`',
       delimiter = '|',
       value = {
-        "1 + | Encountered",
+        "1 + | syntax error",
         "n = 1) OR (TRUE | not opened",
-        "1 2 | Encountered \"2\"",
-        "n # 2 | Encountered: \"#\"",
+        "1 2 | syntax error at or near \"2\"",
+        "n # 2 | syntax error at or near \"#\"",
         "nope | Column 'nope' not found",
         "nope(1) | No match found for function signature nope",
         "n AND TRUE | Cannot apply 'AND'",

@@ -138,7 +138,7 @@ class SqlChangesTest extends StoreServers {
       {"UPDATE t SET x = 1", "there is no column 'x'"},
       {"UPDATE t SET id = x", "-ERR Column 'x' not found"},
       {"UPDATE t SET id = SUM(id)", "not being grouped"},
-      {"UPDATE t SET id = 1 FROM t", "Encountered \"from\""},
+      {"UPDATE t SET id = 1 FROM t", "syntax error at or near \"from\""},
       {"UPDATE t SET id = (1", "-ERR "},
       {"UPDATE t SET", "a name is expected, not the end"},
       {"DELETE FROM t WHERE", "a value or a query is expected"},

@@ -499,7 +499,7 @@ class SqlTest {
       {"SELECT name + 1 FROM people WHERE (SELECT id FROM people) = 1", "single row"},
       {"SELECT SUM(born) FROM people", "SUM"},
       {"SELECT SUM(id) OVER (ORDER BY id ROWS 2 PRECEDING EXCLUDE TIES) FROM people", "EXCLUDE"},
-      {"SELECT id FROM people; SELECT 1", "Encountered"},
+      {"SELECT id FROM people; SELECT 1", "one statement at a time"},
       {"SELECT ? FROM people", "parameter"},
       {"", "there is no query"},
     };
