@@ -17,6 +17,7 @@ import org.awaitility.core.ThrowingRunnable;
 import org.jspecify.annotations.Nullable;
 import org.openqa.selenium.By;
 import org.openqa.selenium.Keys;
+import org.openqa.selenium.Rectangle;
 import org.openqa.selenium.WebDriverException;
 import org.openqa.selenium.WebElement;
 import org.openqa.selenium.WindowType;
@@ -36,7 +37,7 @@ final class Browser implements AutoCloseable {
       """
       const [selector, label, near] = arguments;
       return [...(document.querySelector('dialog[open]') ?? document).querySelectorAll(selector)].find(each =>
-        !each.disabled
+        !each.disabled && each.ariaDisabled !== 'true'
         && [each.ariaLabel, each.name, each.innerText.trim(), each.querySelector('.name')?.innerText].includes(label)
         && (!near || each.closest('tr').innerText.includes(near)));
       """;
@@ -52,6 +53,7 @@ final class Browser implements AutoCloseable {
     if (System.getProperty("user.name").equals("root")) {
       options.addArguments("--no-sandbox"); // as root, Chromium starts only without its sandbox
     }
+    options.setAcceptInsecureCerts(true); // the tests have their own certificate authority
     options.setCapability("goog:loggingPrefs", Map.of(LogType.BROWSER, "SEVERE"));
     driver =
         new ChromeDriver(
@@ -75,8 +77,12 @@ final class Browser implements AutoCloseable {
 
   /** Loads the web console from scratch at the given view. */
   void open(Hydrion server, String view) {
+    open("http", server, view);
+  }
+
+  void open(String scheme, Hydrion server, String view) {
     driver.get("about:blank");
-    driver.get("http://127.0.0.1:" + server.httpPort() + "/#/" + view);
+    driver.get(scheme + "://127.0.0.1:" + server.httpPort() + "/#/" + view);
   }
 
   /** Follows a link within the console. */
@@ -122,6 +128,59 @@ final class Browser implements AutoCloseable {
 
   void clickInRow(String row, String label) {
     eventually(() -> find("button, a", label, row).click());
+  }
+
+  /** Clicks twice, and runs a step between the two clicks, as if the page were that fast. */
+  void doubleClick(String label, Runnable between) {
+    eventually(() -> find("button, a", label, ""));
+    Rectangle box = find("button, a", label, "").getRect();
+    mouseClick(box, 1);
+    between.run();
+    mouseClick(box, 2);
+  }
+
+  private void mouseClick(Rectangle box, int count) {
+    int x = box.x + box.width / 2;
+    int y = box.y + box.height / 2;
+    for (String type : List.of("mousePressed", "mouseReleased")) {
+      driver.executeCdpCommand(
+          "Input.dispatchMouseEvent",
+          Map.of("type", type, "x", x, "y", y, "button", "left", "clickCount", count));
+    }
+  }
+
+  /** Sends what the keyboard repeats while Ctrl and Enter are held down. */
+  void repeatControlEnter() {
+    driver.executeCdpCommand(
+        "Input.dispatchKeyEvent",
+        Map.of(
+            "type",
+            "rawKeyDown",
+            "key",
+            "Enter",
+            "windowsVirtualKeyCode",
+            13,
+            "modifiers",
+            2,
+            "autoRepeat",
+            true));
+  }
+
+  /** Runs a step on the screen of a phone. */
+  void onAPhone(Runnable step) {
+    driver.executeCdpCommand(
+        "Emulation.setDeviceMetricsOverride",
+        Map.of("width", 390, "height", 740, "deviceScaleFactor", 1, "mobile", true));
+    try {
+      step.run();
+    } finally {
+      driver.executeCdpCommand("Emulation.clearDeviceMetricsOverride", Map.of());
+    }
+  }
+
+  /** Waits until a JavaScript expression has a value. */
+  void finds(String expression, Object value) {
+    eventually(() -> assertThat(run("return " + expression)).as(expression).isEqualTo(value));
   }
 
   /** Submits the dialog, and waits until it has closed. */

@@ -48,7 +48,7 @@ class ConsoleSearchTest extends ConsoleFixture {
     browser.sees("No hits");
     run("HSET product:\377 name teapot");
     browser.click("Run");
-    browser.click("product:\\xff");
+    browser.click("\"product:\\xff\"");
     browser.sees("Rename", "teapot");
   }
 

@@ -136,7 +136,7 @@ class ConsoleTest extends ConsoleFixture {
     browser.sees("<script>alert(2)</script>");
     browser.has("main img, main script", 0);
 
-    browser.click("\\xff\\x00\"\\\\é\\xe2\\x80\\xae\\r\\n#&%");
+    browser.click("\"\\xff\\x00\\\"\\\\é\\xe2\\x80\\xae\\r\\n#&%\"");
     browser.sees("Binary");
     browser.click("Edit");
     browser.append("Value", "\\xfe");
@@ -728,11 +728,18 @@ class ConsoleTest extends ConsoleFixture {
       browser.sees("2 keys");
       browser.click("a");
       browser.sees("outlives its primary");
+      browser.click("Rename");
+      browser.type("Name", "c" + Keys.ENTER);
+      browser.sees("CROSSSLOT", "the same hash tag");
+      browser.type("Name", "{a}:old");
+      browser.confirm("Rename");
       browser.click("Overview");
       browser.sees("A shard has no replica in sync", "Memory by part");
       browser.click("Stores");
-      browser.sees("a\tstring", "b\tstring");
+      browser.sees("{a}:old\tstring", "b\tstring");
       browser.click("Workbench");
+      browser.type("Command", "rename b c" + Keys.ENTER);
+      browser.sees("(error) CROSSSLOT", "the same hash tag");
       browser.type("Command", "event.append a after-the-failover" + Keys.ENTER);
       browser.sees("(integer) 0");
       browser.click("Events");

@@ -1,25 +1,25 @@
 // Who does what on this node, and with which settings.
 import {call, fields, toMap} from './api.js';
-import {escaped, preview} from './bytes.js';
+import {contains, preview} from './bytes.js';
 import {ask} from './dialog.js';
 import {count, dateTime, duration, nanos, size} from './format.js';
 import {useLoad, useState} from './hooks.js';
-import {Badge, Card, Empty, html, IconButton, Loaded, Page, Table, Tabs} from './ui.js';
+import {Badge, Card, Empty, html, IconButton, Loaded, Page, Table, Tabs, VERBATIM} from './ui.js';
 
 const SECRET = /pass$|secret|masterauth/;
 
 const text = (title, field, kind) => ({title, kind, by: row => row[field], cell: row => preview(row[field] ?? '')});
 const figure = (title, value, format) => ({title, kind: 'number', by: value, cell: row => format(value(row))});
 
-function stopButton(label, question, command, reload) {
-  const confirm = row => ask({title: question(row), confirm: label, isDanger: true, action: () => call(command(row)).then(reload)});
+function stopButton(label, question, command) {
+  const confirm = row => ask({title: question(row), confirm: label, isDanger: true, action: () => call(command(row))});
   return {kind: 'actions', cell: row => html`<button onClick=${() => confirm(row)}>${label}</button>`};
 }
 
-function changeSetting({name, value}, reload) {
+function changeSetting({name, value}) {
   ask({
     title: `Change ${name}`, text: 'The change applies immediately. CONFIG REWRITE makes it survive a restart.', confirm: 'Change',
-    fields: [{label: 'Value', value}], action: value => call(['CONFIG', 'SET', name, value]).then(reload),
+    fields: [{label: 'Value', value, isOptional: true}], action: value => call(['CONFIG', 'SET', name, value]),
   });
 }
 
@@ -27,19 +27,19 @@ const LISTS = {
   clients: {
     title: 'Clients', needs: '+client|list', every: 3000, empty: 'No clients',
     load: async signal => (await call(['CLIENT', 'LIST'], {signal})).split('\n').filter(Boolean).map(line => fields(line.split(' '), '=')),
-    columns: reload => [
+    columns: [
       text('Address', 'addr', 'mono'), text('Name', 'name'), text('User', 'user'), text('Library', 'lib-name'),
       {...text('Last command', 'cmd', 'mono'), cell: ({cmd}) => (cmd === 'NULL' ? '–' : preview(cmd))},
       figure('Database', row => +row.db, count), figure('Age', row => 1000 * row.age, duration),
       figure('Idle', row => 1000 * row.idle, duration), figure('Memory', row => +row['tot-mem'], size),
-      stopButton('Close', row => `Close the connection of ${escaped(row.addr)}?`, row => ['CLIENT', 'KILL', 'ID', row.id], reload),
+      stopButton('Close', row => `Close the connection of ${preview(row.addr)}?`, row => ['CLIENT', 'KILL', 'ID', row.id]),
     ],
   },
   slow: {
     title: 'Slow commands', needs: '+slowlog|get', every: 3000, empty: 'No command has taken longer than slowlog-log-slower-than',
     load: async signal => (await call(['SLOWLOG', 'GET', 200], {signal}))
       .map(([, time, micros, words, client, name]) => ({time, micros, command: words.join(' '), client, name})),
-    columns: () => [
+    columns: [
       {...figure('Time', row => 1000 * row.time, dateTime), kind: 'tight'}, figure('Duration', row => 1000 * row.micros, nanos),
       text('Command', 'command', 'mono'), text('Client', 'client', 'mono tight'), text('Name', 'name'),
     ],
@@ -47,17 +47,17 @@ const LISTS = {
   queries: {
     title: 'Running queries', needs: '+table.queries', every: 1000, empty: 'No query is running',
     load: async signal => (await call(['TABLE.QUERIES'], {signal})).map(toMap),
-    columns: reload => [
+    columns: [
       text('Query', 'command', 'mono'), text('User', 'user'), text('Client', 'client'), text('State', 'state'),
       figure('Time', row => 1e6 * row.milliseconds, nanos), figure('Memory', row => row.bytes, size),
-      stopButton('Stop', row => `Stop query ${row.id}?`, row => ['TABLE.KILL', row.id], reload),
+      stopButton('Stop', row => `Stop query ${row.id}?`, row => ['TABLE.KILL', row.id]),
     ],
   },
   denials: {
     title: 'Denials', needs: '+acl|log', every: 3000, empty: 'No login or command has been denied',
     load: async signal => (await call(['ACL', 'LOG', 200], {signal})).map(toMap)
       .map(entry => ({...entry, addr: fields(entry['client-info'].split(' '), '=').addr})),
-    columns: () => [
+    columns: [
       {...figure('Last time', row => row['timestamp-last-updated'], dateTime), kind: 'tight'}, text('User', 'username'),
       {title: 'Reason', cell: ({reason}) => html`<${Badge} tone="warning">${reason}<//>`},
       text('Denied', 'object', 'mono'), text('Client', 'addr', 'mono'), figure('Times', row => row.count, count),
@@ -72,13 +72,13 @@ const LISTS = {
       return sources.map(setting => ({...setting, value: values[setting.name] ?? '(hidden)'}))
         .sort((a, b) => (a.source === 'default') - (b.source === 'default') || (a.name < b.name ? -1 : 1));
     },
-    columns: reload => [
+    columns: [
       text('Name', 'name', 'mono tight'), text('Value', 'value', 'mono'),
       {title: 'Comes from', by: row => row.source, cell: ({source, location}) => html`
-        <${Badge} tone=${source === 'default' ? '' : 'accent'}>${source}<//> <small>${escaped(location)}</small>`},
+        <${Badge} tone=${source === 'default' ? '' : 'accent'}>${source}<//> <small>${preview(location)}</small>`},
       text('Default', 'default', 'mono'),
       {kind: 'actions', cell: row => row.mutable === 1 && !SECRET.test(row.name) && html`
-        <${IconButton} icon="edit" label="Change" onClick=${() => changeSetting(row, reload)} />`},
+        <${IconButton} icon="edit" label="Change" onClick=${() => changeSetting(row)} />`},
     ],
   },
 };
@@ -86,15 +86,15 @@ const LISTS = {
 function List({list: {load, needs, every, empty, columns}}) {
   const rows = useLoad(({signal}) => load(signal), [], every);
   const [filter, setFilter] = useState('');
-  const fits = row => !filter || escaped(Object.values(row).join(' ')).toLowerCase().includes(filter.toLowerCase());
+  const fits = row => !filter || contains(Object.values(row).join(' '), filter);
   return html`
     <${Card}>
       <${Loaded} from=${rows} needs=${needs}>${data => html`
         <div class="toolbar">
-          <input type="search" class="wide" data-main aria-label="Filter" placeholder="Filter" value=${filter} onInput=${({target}) => setFilter(target.value)} />
+          <input type="search" class="wide" data-main aria-label="Filter" placeholder="Filter" ...${VERBATIM} value=${filter} onInput=${({target}) => setFilter(target.value)} />
           <small>${count(data.length)} in all</small>
         </div>
-        <${Table} rows=${data.filter(fits)} columns=${columns(rows.reload)} empty=${html`<${Empty} title=${data.length ? 'Nothing matches the filter' : empty} />`} />`}
+        <${Table} rows=${data.filter(fits)} columns=${columns} empty=${html`<${Empty} title=${data.length ? 'Nothing matches the filter' : empty} />`} />`}
       <//>
     <//>`;
 }

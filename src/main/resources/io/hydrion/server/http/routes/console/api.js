@@ -4,10 +4,20 @@ import {fromArray, message, toArray, utf8} from './bytes.js';
 const REPLY_MAX = 32 << 20;
 const MESSAGE_BYTES_PER_SECOND = 2 << 20;
 
+/** What to do about errors whose text is Redis's, and does not say it. */
+const ADVICE = {
+  CROSSSLOT: 'In a cluster, the keys of one command must be in the same slot. Give them the same hash tag, which is the part in braces: '
+    + '{user:1}:cart, {user:1}:name and user:1 share a slot.',
+};
+
 /** An error of the server, or one of ours in the same form. Its first word is its code. */
 export class Failure extends Error {
   get code() {
     return this.message.split(' ', 1)[0];
+  }
+
+  get advice() {
+    return Object.hasOwn(ADVICE, this.code) ? `\n${ADVICE[this.code]}` : '';
   }
 }
 

@@ -1,9 +1,9 @@
 // The frame around the views: login, navigation, the theme, and whether the server answers.
 import {render} from 'preact';
 import {Failure, orElse, pipeline, request, setLogin} from './api.js';
-import {escaped} from './bytes.js';
+import {preview} from './bytes.js';
 import {DialogHost} from './dialog.js';
-import {forgetKept, link, reloadAll, useEffect, useLoad, useRoute, useState} from './hooks.js';
+import {forgetKept, link, reloadAll, useAction, useEffect, useLoad, useRef, useRoute, useState} from './hooks.js';
 import {Empty, html, Icon, IconButton, Notice, Problem} from './ui.js';
 import {useErrorBoundary} from './preact-hooks.js';
 import {Activity} from './activity.js';
@@ -21,6 +21,9 @@ const VIEWS = [
   ['Workbench', Workbench], ['Search', Search], ['Events', Events], ['Activity', Activity], ['Live', Live],
 ].map(([title, View]) => ({title, View, view: title.toLowerCase()}));
 
+/** The views that work in a store. The menu keeps the store that was last chosen in any of them. */
+const IN_A_STORE = ['keys', 'workbench', 'search'];
+
 const root = document.documentElement;
 
 function switchTheme() {
@@ -36,32 +39,55 @@ function shortcut(event) {
     event.preventDefault();
     document.querySelector('main [data-main]')?.focus();
   } else if (VIEWS[event.key - 1]) {
-    location.hash = link({view: VIEWS[event.key - 1].view});
+    document.querySelectorAll('aside nav a')[event.key - 1].click();
+  }
+}
+
+function swallow(event) {
+  event.preventDefault();
+  event.stopPropagation();
+}
+
+/**
+ * A double click counts once: its second click would repeat a quick action, stop a slow one, or hit what the first has put there.
+ * Buttons are turned off with aria-disabled, because a disabled one loses the focus.
+ */
+function filterClick(event) {
+  const control = event.target.closest('button, a');
+  if (control && (control.ariaDisabled === 'true' || (event.detail > 1 && !control.hasAttribute('data-repeats')))) {
+    swallow(event);
+  }
+}
+
+/** Enter counts once while it is held down, unless it adds lines. */
+function filterKey(event) {
+  if (event.key === 'Enter' && event.repeat && (event.ctrlKey || event.metaKey || !event.target.matches('textarea'))) {
+    swallow(event);
   }
 }
 
 async function whoAmI(name) {
   const [reply] = await pipeline([['ACL', 'WHOAMI']]);
   const known = orElse(reply, null);
-  return known === null ? name : escaped(known);
+  return known === null ? name : preview(known);
 }
 
 const Brand = () => html`<div class="brand"><img src="console/icon.svg" alt="" />Hydrion</div>`;
 
 function Login({reason, onLogin}) {
-  const [{isBusy, error}, setState] = useState({error: reason});
-  const submit = async event => {
-    event.preventDefault();
-    const form = new FormData(event.target);
+  const {run, isBusy, error = isBusy ? null : reason} = useAction(async (_, form) => {
     const name = form.get('user') || 'default';
-    setState({isBusy: true});
     setLogin(name, form.get('password'));
     try {
       onLogin(await whoAmI(name));
     } catch (error) {
       setLogin(null);
-      setState({error});
+      throw error;
     }
+  });
+  const submit = event => {
+    event.preventDefault();
+    run(new FormData(event.target));
   };
   return html`
     <form class="card login" onSubmit=${submit}>
@@ -71,7 +97,7 @@ function Login({reason, onLogin}) {
       <label>Password<input name="password" type="password" autocomplete="current-password" /></label>
       ${error?.code === 'WRONGPASS' ? html`<${Notice} tone="bad" title="Wrong user or password" />` : error && html`<${Problem} error=${error} />`}
       ${!isSecureContext && html`<${Notice} tone="warning" title="This connection is not encrypted">Others on the network can read the password.<//>`}
-      <button class="primary" disabled=${isBusy}>Log in</button>
+      <button class="primary" aria-disabled=${isBusy}>Log in</button>
     </form>`;
 }
 
@@ -83,6 +109,10 @@ function Guarded({children}) {
 function Shell({user, onLogout}) {
   const route = useRoute();
   const {title, View} = VIEWS.find(({view}) => view === route.view) ?? {};
+  const store = useRef();
+  if (IN_A_STORE.includes(route.view)) {
+    store.current = route.store;
+  }
   const health = useLoad(() => request('health', {signal: AbortSignal.timeout(5000)}), [], 3000);
   useEffect(() => health.error && reloadAll, [!health.error]); // when the server is back
   useEffect(() => {
@@ -97,7 +127,9 @@ function Shell({user, onLogout}) {
       <${Brand} />
       <nav aria-label="Views">
         ${VIEWS.map(({title, view}, at) => html`
-          <a href=${link({view})} aria-current=${view === route.view} aria-keyshortcuts=${at + 1}><${Icon} name=${view} />${title}</a>`)}
+          <a href=${link({view, store: IN_A_STORE.includes(view) ? store.current : null})} aria-current=${view === route.view} aria-keyshortcuts=${at + 1}>
+            <${Icon} name=${view} />${title}
+          </a>`)}
       </nav>
       <div class="session">
         <div><i class="dot ${health.error ? 'bad' : 'good'}" /><span>${location.host}</span></div>
@@ -139,5 +171,7 @@ function App() {
 }
 
 root.dataset.theme = localStorage.getItem('theme') ?? '';
+addEventListener('click', filterClick, {capture: true});
+addEventListener('keydown', filterKey, {capture: true});
 document.body.replaceChildren();
 render(html`<${App} />`, document.body);

@@ -33,8 +33,8 @@ function Replication() {
     <//>`;
 }
 
-function Actions({node, cluster, onChange}) {
-  const run = (...command) => call(onNode(node.id !== cluster.self && node.id, ['CLUSTER', ...command])).then(onChange);
+function Actions({node, cluster}) {
+  const run = (...command) => call(onNode(node.id !== cluster.self && node.id, ['CLUSTER', ...command]));
   const isForced = cluster.members.find(({id}) => id === node.primary)?.failed;
   const failOver = () => ask({
     title: `Make ${address(node)} the primary?`, confirm: isForced ? 'Force the failover' : 'Fail over', isDanger: isForced,
@@ -53,7 +53,7 @@ function Actions({node, cluster, onChange}) {
   return !node.failed && html`${node.primary && html`<button onClick=${failOver}>Fail over</button>`}<button onClick=${leave}>Leave</button>`;
 }
 
-function Nodes({cluster, onChange}) {
+function Nodes({cluster}) {
   const nodeOf = id => cluster.members.find(member => member.id === id) ?? {id, host: id.slice(0, 8), port: '?'};
   const primaries = cluster.shards.filter(({primary, replicas}) => replicas.length && !nodeOf(primary).failed).map(({primary}) => primary);
   // Loaded separately from the members, so that a node that hangs holds up only these figures.
@@ -75,7 +75,7 @@ function Nodes({cluster, onChange}) {
       {title: 'Zone', kind: 'even', cell: ({zone}) => zone || '–'},
       {title: 'Vote', kind: 'even', cell: ({id}) => (id === cluster.leader ? html`<${Badge} tone="accent">leader<//>` : cluster.voters.includes(id) ? 'voter' : '–')},
       {title: 'Lag', kind: 'even', cell: node => size(lags.data?.get(address(node)))},
-      {kind: 'actions', cell: node => html`<${Actions} node=${node} cluster=${cluster} onChange=${onChange} />`},
+      {kind: 'actions', cell: node => html`<${Actions} node=${node} cluster=${cluster} />`},
     ]} />`;
   };
   const inShards = cluster.shards.flatMap(({primary, replicas}) => [primary, ...replicas]);
@@ -125,7 +125,7 @@ export function Cluster() {
   return html`
     <${Page} title="Cluster" about="Nodes, replication and fault tolerance.">
       <${Loaded} from=${cluster} needs="+cluster|info +cluster|nodes">
-        ${data => (data ? html`<${Nodes} cluster=${data} onChange=${cluster.reload} />` : html`<${Replication} />`)}
+        ${data => (data ? html`<${Nodes} cluster=${data} />` : html`<${Replication} />`)}
       <//>
     <//>`;
 }

@@ -1,11 +1,11 @@
 // A prompt for commands, with completion and help from COMMAND DOCS.
 import {call, Failure, pairs, pipeline, toMap} from './api.js';
-import {plainText, preview, utf8} from './bytes.js';
+import {plainText, preview, quoted, utf8} from './bytes.js';
 import {ask} from './dialog.js';
 import {count} from './format.js';
-import {go, useEffect, useKept, useLayoutEffect, useLoad, useRef, useState} from './hooks.js';
+import {go, reloadAll, useAction, useKept, useLayoutEffect, useLoad, useRef, useState} from './hooks.js';
 import {replyFiles, Save} from './results.js';
-import {Card, Empty, html} from './ui.js';
+import {Card, Empty, html, VERBATIM} from './ui.js';
 
 const HISTORY_MAX = 100;
 const LINES_MAX = 2000;
@@ -95,9 +95,9 @@ function* lines(reply, isReport) {
     }
   } else if (typeof reply === 'string') {
     const text = isReport && reply.length < 100_000 && reply.includes('\n') ? plainText(reply.replaceAll('\r\n', '\n')) : null;
-    yield* text?.split('\n') ?? [`"${preview(reply, 10_000).replaceAll('"', '\\"')}"`];
+    yield* text?.split('\n') ?? [quoted(reply, 10_000)];
   } else {
-    yield reply === null ? '(nil)' : reply instanceof Failure ? `(error) ${reply.message}` : Array.isArray(reply) ? '(empty array)' : `(integer) ${reply}`;
+    yield reply === null ? '(nil)' : reply instanceof Failure ? `(error) ${reply.message}${reply.advice}` : Array.isArray(reply) ? '(empty array)' : `(integer) ${reply}`;
   }
 }
 
@@ -117,10 +117,8 @@ export function Commands({store}) {
   const [input, setInput] = useState('');
   const [history, setHistory] = useKept('history', []);
   const [back, setBack] = useState(0); // how far the arrow keys have gone into the history
-  const [running, setRunning] = useState(null);
   const [last, setLast] = useState(null); // only its reply is kept in full
   const [log, field] = [useRef(), useRef()];
-  useEffect(() => () => running?.abort(), [running]);
   useLayoutEffect(() => log.current.scrollTo(0, log.current.scrollHeight), [history]);
 
   const start = input.lastIndexOf('\n') + 1;
@@ -129,35 +127,37 @@ export function Commands({store}) {
     setInput(`${input.slice(0, start)}${line} `);
     field.current.focus();
   };
-  const run = async () => {
-    const abort = new AbortController();
-    setRunning(abort);
+  const {run, stop, isBusy} = useAction(async signal => {
     setInput('');
     setBack(0);
     let commands, replies;
     try {
       commands = input.split('\n').map(words).filter(command => command.length > 0);
       checkComplete(commands);
-      await checkStores(commands, {store, signal: abort.signal});
-      replies = await pipeline(commands, {store, signal: abort.signal});
+      await checkStores(commands, {store, signal});
+      replies = await pipeline(commands, {store, signal});
       const selection = commands.findLast((command, at) => isNamed(command, ['SELECT']) && !(replies[at] instanceof Failure));
       if (selection) {
         go({store: selection[1]});
       }
+      if (commands.some(command => isNamed(command, ['STORE.CREATE', 'STORE.DROP']))) {
+        reloadAll();
+      }
     } catch (error) {
-      replies = [abort.signal.aborted ? new Failure('Stopped waiting. The command may have run.') : error];
+      replies = [signal.aborted ? new Failure('Stopped waiting. The command may have run.') : error];
     }
     const shown = input.replace(SECRET, '$1(hidden)');
     const outputs = replies.map((reply, at) => printed(reply, commands?.[at]));
     setHistory(older => [...older, {store, shown, input: shown === input ? input : '', outputs}].slice(-HISTORY_MAX));
     setLast(replies.length === 0 || replies.at(-1) instanceof Failure ? null : {reply: replies.at(-1)});
-    setRunning(null);
-  };
+  });
   const submit = () => {
     const drastic = /^\s*["']?(FLUSHALL|FLUSHDB|SHUTDOWN|STORE\.DROP)\b/im.exec(input)?.[1].toUpperCase();
-    if (drastic) {
+    if (isBusy || !input.trim()) {
+      return;
+    } else if (drastic) {
       ask({title: `Run ${drastic}?`, text: `It cannot be undone. The run begins in the store ${store || 'default'}.`, confirm: 'Run it', isDanger: true, action: () => void run()});
-    } else if (input.trim() && !running) {
+    } else {
       run();
     }
   };
@@ -188,9 +188,9 @@ export function Commands({store}) {
         ${last && html`<div class="tools"><small>Save the last reply</small><${Save} load=${() => replyFiles(last.reply)} onError=${reportError} /></div>`}
       </div>
       <div class="toolbar prompt">
-        <textarea ref=${field} class="mono wide" data-main aria-label="Command" placeholder="SET greeting hello" spellcheck=${false}
+        <textarea ref=${field} class="mono wide" data-main aria-label="Command" placeholder="SET greeting hello" ...${VERBATIM}
           rows=${Math.min(8, input.split('\n').length)} value=${input} onInput=${({target}) => setInput(target.value)} onKeyDown=${onKeyDown} />
-        ${running ? html`<button onClick=${() => running.abort()}>Stop</button>` : html`<button class="primary" onClick=${submit}>Run</button>`}
+        ${isBusy ? html`<button onClick=${stop}>Stop</button>` : html`<button class="primary" onClick=${submit}>Run</button>`}
       </div>
       <div class="help">
         ${suggestions.length > 0 && html`

@@ -1,5 +1,5 @@
 // Shows a value in its most readable form: on its own, or in one line of a table.
-import {escaped, plainText, preview} from './bytes.js';
+import {beginning, escaped, plainText, preview} from './bytes.js';
 import {Json} from './editor.js';
 import {counted, size} from './format.js';
 import {CELL, decodeValue, mayBeEncoded, WHOLE} from './formats.js';
@@ -44,7 +44,7 @@ const Plain = ({text}) => html`<pre class="value" tabindex="0">${text}</pre>`;
  * A value of this length, of which the bytes may be only the beginning. The page is the part that is shown as stored,
  * and the footer follows it if there is more.
  */
-export function Content({bytes, length = bytes.length, page = bytes.slice(0, WHOLE.text), tools, footer}) {
+export function Content({bytes, length = bytes.length, page = beginning(bytes, WHOLE.text), tools, footer}) {
   const [isRaw, setRaw] = useState(false);
   const decoded = useDecoded(bytes, WHOLE);
   const isWhole = page.length === length;

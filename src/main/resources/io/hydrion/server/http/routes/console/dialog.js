@@ -2,9 +2,9 @@
 import {decode, escaped, plainText, unescaped, utf8} from './bytes.js';
 import {Content} from './content.js';
 import {Editor} from './editor.js';
-import {reloadAll, useLayoutEffect, useLoad, useMemo, useRef, useState} from './hooks.js';
+import {reloadAll, useAction, useLayoutEffect, useLoad, useMemo, useRef, useState} from './hooks.js';
 import {formatted, layOut} from './layout.js';
-import {html, IconButton, Loaded, Problem, Select} from './ui.js';
+import {html, IconButton, Loaded, Problem, Select, VERBATIM} from './ui.js';
 
 const mayHaveRun = error => error?.mayHaveRun || ['UNCONFIRMED', 'INDOUBT'].includes(error?.code);
 
@@ -17,22 +17,22 @@ export function DialogHost() {
   return element;
 }
 
-/** Stays open, and shows the error, if the action throws. Without an action, it can only be closed. */
+/**
+ * Calls action(signal), and stays open with the error if that throws. Without an action, it can only be closed.
+ * Once the action has been tried, closing loads the views again: even one that fails may have changed something.
+ */
 export function Dialog({title, confirm, isDanger, isReady = true, action, children}) {
   const dialog = useRef();
-  const [{isBusy, error}, setState] = useState({});
+  const {run, isBusy, error} = useAction(async signal => {
+    dialog.current.addEventListener('close', reloadAll);
+    await action(signal);
+    dialog.current?.close();
+  });
   useLayoutEffect(() => dialog.current.showModal(), []);
-  const submit = async event => {
+  const submit = event => {
     event.preventDefault();
-    setState({isBusy: true});
-    try {
-      await action();
-      dialog.current?.close();
-    } catch (error) {
-      setState({error});
-      if (mayHaveRun(error)) {
-        dialog.current?.addEventListener('close', reloadAll);
-      }
+    if (isReady) {
+      run();
     }
   };
   return html`
@@ -44,31 +44,37 @@ export function Dialog({title, confirm, isDanger, isReady = true, action, childr
         ${mayHaveRun(error) && html`<p>The change may have been made anyway. Check before you repeat it.</p>`}
         <div class="tools">
           <button type="button" onClick=${() => dialog.current.close()}>${action ? 'Cancel' : 'Close'}</button>
-          ${action && html`<button class=${isDanger ? 'danger' : 'primary'} disabled=${isBusy || !isReady}>${confirm}</button>`}
+          ${action && html`<button class=${isDanger ? 'danger' : 'primary'} aria-disabled=${isBusy || !isReady}>${confirm}</button>`}
         </div>
       </form>
     </dialog>`;
 }
 
-/** Edits bytes: as they are if they are plain text, and otherwise, or on request, with escapes. */
-function BytesField({label, value, placeholder, isLong, onChange}) {
-  const [{text, hasEscapes}, setState] = useState(() => {
-    const plain = isLong ? plainText(value) : null;
-    return {text: plain ?? escaped(value), hasEscapes: plain === null};
-  });
+/** The text of bytes, or null if a field could not return it unchanged. A text area has one kind of line end, and an input none. */
+function editable(bytes, isLong) {
+  const isKept = isLong ? !(bytes.includes('\r\n') && /(?<!\r)\n/.test(bytes)) : !bytes.includes('\n');
+  return isKept ? plainText(bytes)?.replaceAll('\r\n', '\n') ?? null : null;
+}
+
+const withLineEndsOf = (original, typed) => (original.includes('\r\n') ? typed.replaceAll('\n', '\r\n') : typed);
+
+/** Edits bytes: exactly as they are typed, or with escapes if they are not text or the user asks for that. */
+function BytesField({label, value, placeholder, isLong, isName, isOptional, onChange}) {
+  const plain = editable(value, isLong);
+  const begin = hasEscapes => ({text: hasEscapes ? escaped(value) : plain, hasEscapes, original: value});
+  const [{text, hasEscapes, original}, setState] = useState(() => begin(plain === null));
   const onInput = ({target}) => {
-    setState({text: target.value, hasEscapes});
-    onChange(hasEscapes ? unescaped(target.value) : utf8(target.value));
+    setState({text: target.value, hasEscapes, original});
+    onChange(hasEscapes ? unescaped(target.value) : utf8(withLineEndsOf(original, target.value)));
   };
-  const toggle = () => setState({text: hasEscapes ? plainText(value) : escaped(value), hasEscapes: !hasEscapes});
   return html`
     <label>${label}
-      <${isLong ? 'textarea' : 'input'} class="mono" name=${label} rows="9" spellcheck=${false} autocomplete="off"
+      <${isLong ? 'textarea' : 'input'} class="mono" name=${label} rows="9" ...${VERBATIM} required=${!isLong && !isOptional}
         placeholder=${placeholder} value=${text} onInput=${onInput} />
     </label>
-    ${isLong && html`
+    ${(isLong || isName || hasEscapes) && html`
       <label class="check">
-        <input type="checkbox" checked=${hasEscapes} disabled=${hasEscapes && plainText(value) === null} onChange=${toggle} />
+        <input type="checkbox" name="${label} with escapes" checked=${hasEscapes} disabled=${hasEscapes && plain === null} onChange=${() => setState(begin(!hasEscapes))} />
         With escapes for any byte, such as <code>${'\\xff'}</code>
       </label>`}`;
 }
@@ -81,20 +87,20 @@ function JsonField({label, value, onChange}) {
   const {error} = useMemo(() => layOut(text, ''), [text]);
   const edit = typed => {
     setText(typed);
-    onChange(utf8((isCompact && layOut(typed, '').text) || typed));
+    onChange(utf8((isCompact && layOut(typed, '').text) || withLineEndsOf(first, typed)));
   };
   return html`<div class="field">${label}<${Editor} language="json" label=${label} value=${text} error=${error} onChange=${edit} /></div>`;
 }
 
 /** A value that happens to be JSON can also be edited as any other. */
 function ValueField(props) {
-  const [canBeJson] = useState(() => formatted(plainText(props.value)) !== null);
+  const [canBeJson] = useState(() => formatted(editable(props.value, true)) !== null);
   const [isJson, setJson] = useState(canBeJson);
   return html`
     <${isJson ? JsonField : BytesField} ...${props} />
     ${canBeJson && html`
       <label class="check">
-        <input type="checkbox" name="As JSON" checked=${isJson} disabled=${!isJson && plainText(props.value) === null} onChange=${() => setJson(!isJson)} />As JSON
+        <input type="checkbox" name="As JSON" checked=${isJson} disabled=${!isJson && editable(props.value, true) === null} onChange=${() => setJson(!isJson)} />As JSON
       </label>`}`;
 }
 
@@ -103,7 +109,10 @@ const ChoiceField = ({label, value, options, onChange}) => html`
 
 const fieldOf = ({options, isJson, isLong}) => (options ? ChoiceField : isJson ? JsonField : isLong ? ValueField : BytesField);
 
-/** A dialog with fields {label, value, placeholder, and options, isJson or isLong}, if any. The action gets their bytes. */
+/**
+ * A dialog with fields {label, value, placeholder, and options, isJson, isLong or isName}, if any. The action gets their bytes.
+ * A field of one line must be filled in, unless it isOptional.
+ */
 export function Form({text, fields = [], action, children, ...rest}) {
   const [edits, setEdits] = useState({});
   const values = fields.map(({label, options, value = options?.[0] ?? ''}) => edits[label] ?? String(value));

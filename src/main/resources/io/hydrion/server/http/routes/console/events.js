@@ -4,8 +4,8 @@ import {decode, escaped, preview, unescaped, utf8} from './bytes.js';
 import {Content} from './content.js';
 import {ask, ShowAll} from './dialog.js';
 import {clock, count, counted, dateTime, duration} from './format.js';
-import {go, linkWith, pause, useEffect, useLoad, useRef, useState} from './hooks.js';
-import {Badge, Card, Empty, Facts, html, IconButton, Loaded, Page, Table, usePager} from './ui.js';
+import {go, linkWith, pause, reloadSoon, useEffect, useLoad, useOutdated, useRef, useState} from './hooks.js';
+import {Badge, Card, Empty, Facts, html, Loaded, Page, Reload, SearchField, Split, Table, usePages} from './ui.js';
 
 const EVENTS_MAX = 200;
 const STREAMS_MAX = 500;
@@ -24,7 +24,7 @@ async function readWhole({stream, version}, options) {
 
 const details = ({id, type, time, position, metadata, data}) => html`
   <${Facts} facts=${{Type: preview(type) || '–', Time: dateTime(time), Position: count(position)}} />
-  <div class="field">ID<code>${escaped(id) || '–'}</code></div>
+  <div class="field">ID<code>${preview(id, Infinity) || '–'}</code></div>
   ${metadata && html`<div class="field">Metadata<${Content} bytes=${metadata} /></div>`}
   <div class="field">Data<${Content} bytes=${data} /></div>`;
 
@@ -47,7 +47,11 @@ async function tail(stream, {signal: outer, previous, publish}) {
     events = await readBack(stream, undefined, EVENTS_MAX, signal); // after subscribing, so that none is missed
     publish({events, isSample: previous?.isSample});
     for await (const batch of batches) {
-      const added = batch.map(data => JSON.parse(data)).filter(isEvent)
+      const received = batch.map(data => JSON.parse(data));
+      if (received.some(({deleted, truncated}) => deleted || truncated)) {
+        reloadSoon();
+      }
+      const added = received.filter(isEvent)
         .map(event => cut({
           ...event, stream: utf8(event.streamId), id: utf8(event.eventId), type: utf8(event.eventType), metadata: utf8(event.metadata ?? ''), data: atob(event.data),
         }))
@@ -72,16 +76,15 @@ async function scanStreams(prefix, from, signal) {
     names.push(...found);
     cursor = next === '0' ? null : next;
   }
-  return {names, next: cursor};
+  return {names, next: cursor, isAll: !from && !cursor};
 }
 
 /** The feed keeps a list of one page up to date: polling would be load on the server. */
 function StreamList({prefix, stream, seen}) {
-  const [cursor, pager] = usePager();
-  const page = useLoad(({signal}) => scanStreams(prefix, cursor, signal), [cursor]);
+  const page = usePages((from, {signal}) => scanStreams(prefix, from, signal));
   return html`
-    <${Loaded} from=${page} needs="+event.scan">${({names, next}) => {
-      const shown = [...new Set([...names, ...(cursor || next ? [] : seen.filter(name => name.startsWith(prefix)))])].sort();
+    <${Loaded} from=${page} needs="+event.scan">${({names, next, isAll}) => {
+      const shown = [...new Set([...names, ...(isAll ? seen.filter(name => name.startsWith(prefix)) : [])])].sort();
       return html`
         <div class="tree">
           <div class="row"><a href=${linkWith({stream: null})} aria-current=${stream === undefined}><b>All streams</b></a></div>
@@ -90,36 +93,28 @@ function StreamList({prefix, stream, seen}) {
               <a href=${linkWith({stream: escaped(name)})} aria-current=${name === stream}><span class="name">${preview(name)}</span></a>
             </div>`)}
         </div>
-        ${pager(next, counted(shown.length, 'stream'))}`;
+        ${page.pager(next, counted(shown.length, 'stream'))}`;
     }}<//>`;
 }
 
-function Streams({prefix = '', stream, seen, onReload}) {
-  const [round, setRound] = useState(0);
-  const reload = () => {
-    onReload();
-    setRound(round + 1);
-  };
-  return html`
-    <${Card} title="Streams" tools=${html`<${IconButton} icon="reload" label="Read again" onClick=${reload} />`}>
-      <div class="toolbar">
-        <input type="search" class="wide" data-main aria-label="Prefix" placeholder="Names that begin with…" defaultValue=${prefix} onChange=${({target}) => go({prefix: target.value || null})} />
-      </div>
-      <${StreamList} key=${`${round} ${prefix}`} prefix=${unescaped(prefix)} stream=${stream} seen=${seen} />
-    <//>`;
-}
+const Streams = ({prefix = '', stream, seen}) => html`
+  <${Card} title="Streams" tools=${html`<${Reload} />`}>
+    <div class="toolbar">
+      <${SearchField} data-main label="Prefix" placeholder="Names that begin with…" value=${prefix} onChange=${prefix => go({prefix: prefix || null})} />
+    </div>
+    <${StreamList} key=${prefix} prefix=${utf8(prefix)} stream=${stream} seen=${seen} />
+  <//>`;
 
 const streamLink = ({stream}) => html`<a href=${linkWith({stream: escaped(stream)})}>${preview(stream, 30)}</a>`;
 const showEvent = event => html`
   <${ShowAll} title="Version ${event.version} of ${preview(event.stream, 60)}" load=${options => readWhole(event, options)} view=${details} />`;
 const numberColumn = (title, field) => ({title, kind: 'number tight', cell: row => count(row[field]), by: row => row[field]});
 
-function Parked({group: {name, parked}, onChange}) {
-  const [from, pager] = usePager();
-  const page = useLoad(({signal}) => call(['EVENT.GROUP', 'PARKED', name, 'FROM', from, 'COUNT', PARKED_MAX + 1], {signal}), [from, parked]);
+function Parked({group: {name, parked}}) {
+  const page = usePages((from, {signal}) => call(['EVENT.GROUP', 'PARKED', name, 'FROM', from, 'COUNT', PARKED_MAX + 1], {signal}), [parked]);
   const button = (label, subcommand, text, ...positions) => html`
-    <button disabled=${!parked} onClick=${() => ask({
-      title: `${label}?`, text, confirm: label, isDanger: subcommand === 'DISCARD', action: () => call(['EVENT.GROUP', subcommand, name, ...positions]).then(onChange),
+    <button aria-disabled=${!parked} onClick=${() => ask({
+      title: `${label}?`, text, confirm: label, isDanger: subcommand === 'DISCARD', action: () => call(['EVENT.GROUP', subcommand, name, ...positions]),
     })}>${label}</button>`;
   return html`
     <${Card} title="Parked events of ${preview(name, 60)}" tools=${button('Replay all', 'REPLAY', 'The workers get all parked events again.')}>
@@ -136,7 +131,7 @@ function Parked({group: {name, parked}, onChange}) {
             button('Discard', 'DISCARD', 'The group gives this event up. It stays in its stream.', position),
           ]},
         ]} />
-        ${pager(toMap(rows[PARKED_MAX] ?? []).position ?? null, counted(parked, 'event'))}`}
+        ${page.pager(toMap(rows[PARKED_MAX] ?? []).position ?? null, counted(parked, 'event'))}`}
       <//>
     <//>`;
 }
@@ -159,7 +154,7 @@ function Groups({selected}) {
         ]} />`}
       <//>
     <//>
-    ${group && html`<${Parked} key=${group.name} group=${group} onChange=${list.reload} />`}`;
+    ${group && html`<${Parked} key=${group.name} group=${group} />`}`;
 }
 
 /** Asks again only if the feed has had a new event. */
@@ -173,6 +168,12 @@ function StreamFacts({stream, version}) {
   return data && html`<${Facts} facts=${{Events: count(data.events), 'Next version': count(data['next-version']), Retention: retention.join(', ') || 'all events'}} />`;
 }
 
+const append = stream => ask({
+  title: 'Append an event', confirm: 'Append',
+  fields: [{label: 'Stream', value: stream}, {label: 'Type', isOptional: true}, {label: 'Data', isLong: true}],
+  action: (name, type, data) => call(['EVENT.APPEND', name, data, ...(type ? ['TYPE', type] : [])]),
+});
+
 function Feed({stream, onEvents}) {
   const [{isLive, from}, setMode] = useState({isLive: true});
   const feed = useLoad(
@@ -182,8 +183,9 @@ function Feed({stream, onEvents}) {
   const before = feed.data?.events.at(-1)?.[stream === undefined ? 'position' : 'version'] - 1;
   const tools = html`
     ${isLive && !feed.error && html`<${Badge} tone="good">${feed.data?.isSample ? 'live, too fast to show all' : 'live'}<//>`}
-    <button disabled=${!(before >= 0)} onClick=${() => setMode({from: before})}>Older</button>
-    <button onClick=${() => setMode({isLive: !isLive})}>${isLive ? 'Pause' : 'Follow'}</button>`;
+    <button data-repeats aria-disabled=${!(before >= 0)} onClick=${() => setMode({from: before})}>Older</button>
+    <button onClick=${() => setMode({isLive: !isLive})}>${isLive ? 'Pause' : 'Follow'}</button>
+    <button onClick=${() => append(stream)}>Append…</button>`;
   const isToday = time => new Date(time).toDateString() === new Date().toDateString();
   return html`
     <${Card} title=${stream === undefined ? 'All streams' : html`<span class="mono">${preview(stream)}</span>`} tools=${tools}>
@@ -207,13 +209,14 @@ function Feed({stream, onEvents}) {
 export function Events({route}) {
   const stream = route.stream === undefined ? undefined : unescaped(route.stream);
   const [seen, setSeen] = useState([]);
+  useOutdated(() => setSeen([]));
   const onEvents = events => setSeen(older => [...new Set([...events.map(event => event.stream), ...older])].slice(0, STREAMS_MAX));
   return html`
     <${Page} title="Events" about="The streams of the event store, newest events first.">
       <${Groups} selected=${route.group} />
-      <div class="split narrow">
-        <${Streams} prefix=${route.prefix} stream=${stream} seen=${seen} onReload=${() => setSeen([])} />
+      <${Split} isNarrow selected=${stream}>
+        <${Streams} prefix=${route.prefix} stream=${stream} seen=${seen} />
         <${Feed} key=${`${stream === undefined}${stream}`} stream=${stream} onEvents=${onEvents} />
-      </div>
+      <//>
     <//>`;
 }

@@ -1,7 +1,7 @@
 // Human-readable numbers. A missing value is shown as a dash.
 
 const unlessMissing = format => value => (value == null || Number.isNaN(value) ? '–' : format(value));
-const short = value => value.toLocaleString('en', value < 100 ? {maximumSignificantDigits: 3} : {maximumFractionDigits: 0});
+const short = value => value.toLocaleString('en', Math.abs(value) < 100 ? {maximumSignificantDigits: 3} : {maximumFractionDigits: 0});
 
 function scaled(value, base, units) {
   let unit = 0;
@@ -21,12 +21,15 @@ export const clock = millis => new Date(millis).toLocaleTimeString('en-GB');
 export const preciseClock = millis => `${clock(millis)}.${String(Math.floor(millis % 1000)).padStart(3, '0')}`;
 export const dateTime = millis => new Date(millis).toLocaleString('sv'); // as in ISO 8601
 
-/** Rounds the numbers of a column, given as text, to the same decimal places: at most 4, or 2 if some are large. */
+/** An exact number with all its digits, which a double could not hold. A whole one is not grouped, since it may be a year or an ID. */
+export const decimal = text => text.replace(/\d+(?=\.)/, digits => count(BigInt(digits)));
+
+/** Rounds the floating-point numbers of a column, given as text, to the same decimal places: at most 4, or 2 if some are large. */
 export function rounder(column) {
   const numbers = column.filter(text => text !== null).map(Number).filter(Number.isFinite);
   const most = numbers.some(number => Math.abs(number) >= 1000) ? 2 : 4;
   const places = [0, 2].find(fewer => numbers.every(number => +number.toFixed(fewer) === +number.toFixed(most))) ?? most;
-  const fixed = new Intl.NumberFormat('en', {minimumFractionDigits: places, maximumFractionDigits: places});
+  const fixed = new Intl.NumberFormat('en', {minimumFractionDigits: places, maximumFractionDigits: places, useGrouping: places > 0 || 'min2'});
   return text => {
     const magnitude = Math.abs(text);
     return !Number.isFinite(magnitude) ? text

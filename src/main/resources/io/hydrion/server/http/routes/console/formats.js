@@ -1,5 +1,5 @@
 // Recognizes compressed and serialized values, and turns them into text. Time and memory are bounded for any input.
-import {decode, fromArray, message, plainText, toArray} from './bytes.js';
+import {beginning, decode, fromArray, message, plainText, toArray} from './bytes.js';
 import {size} from './format.js';
 import {readJavaStream} from './java-stream.js';
 import {formatted} from './layout.js';
@@ -59,7 +59,7 @@ function readStructure(bytes, limits) {
 
 function readText(bytes, limits) {
   const isCut = bytes.length > limits.text;
-  const shown = isCut ? bytes.slice(0, limits.text).replace(/[\xc0-\xff][\x80-\xbf]{0,3}$/, '') : bytes; // whole characters only
+  const shown = beginning(bytes, limits.text);
   const json = formatted(plainText(shown));
   return json
     ? {format: 'JSON', text: json.slice(0, limits.text), isStructured: true, isCut: isCut || json.length > limits.text}

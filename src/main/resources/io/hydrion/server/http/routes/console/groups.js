@@ -3,15 +3,15 @@ import {call, toMap} from './api.js';
 import {preview} from './bytes.js';
 import {count, counted, duration} from './format.js';
 import {useLoad, useState} from './hooks.js';
-import {html, Loaded, Table, usePager} from './ui.js';
+import {html, Loaded, Table, usePages} from './ui.js';
 
 const PAGE_ROWS = 20;
 
 const figure = (title, field, format = count) => ({title, kind: 'number', by: row => row[field], cell: row => format(row[field])});
 const label = name => preview(name, 60) || '(empty)';
 
-function Consumers({store, name, group, version}) {
-  const consumers = useLoad(async ({signal}) => (await call(['XINFO', 'CONSUMERS', name, group], {store, signal})).map(toMap), [version]);
+function Consumers({store, name, group}) {
+  const consumers = useLoad(async ({signal}) => (await call(['XINFO', 'CONSUMERS', name, group], {store, signal})).map(toMap), []);
   return html`<${Loaded} from=${consumers} needs="+xinfo|consumers">${rows => html`
     <div class="toolbar">${counted(rows.length, 'consumer')} in ${label(group)}</div>
     <${Table} rows=${rows} empty="" columns=${[
@@ -20,9 +20,8 @@ function Consumers({store, name, group, version}) {
   <//>`;
 }
 
-function Pending({store, name, group, version}) {
-  const [from, pager] = usePager();
-  const page = useLoad(({signal}) => call(['XPENDING', name, group, from || '-', '+', PAGE_ROWS + 1], {store, signal}), [from, version]);
+function Pending({store, name, group}) {
+  const page = usePages((from, {signal}) => call(['XPENDING', name, group, from || '-', '+', PAGE_ROWS + 1], {store, signal}));
   return html`<${Loaded} from=${page} needs="+xpending">${rows => html`
     <${Table} rows=${rows.slice(0, PAGE_ROWS)} empty="" columns=${[
       {title: 'Pending ID', kind: 'mono', cell: ([id]) => id},
@@ -30,13 +29,13 @@ function Pending({store, name, group, version}) {
       {title: 'Deliveries', kind: 'number', cell: ([, , , deliveries]) => count(deliveries)},
       {title: 'Last delivered', kind: 'number', cell: ([, , idle]) => `${duration(idle)} ago`},
     ]} />
-    ${pager(rows[PAGE_ROWS]?.[0] ?? null, rows.length ? 'Delivered but not acknowledged, the oldest first' : 'No pending records')}`}
+    ${page.pager(rows[PAGE_ROWS]?.[0] ?? null, rows.length ? 'Delivered but not acknowledged, the oldest first' : 'No pending records')}`}
   <//>`;
 }
 
-export function ConsumerGroups({store, name, version}) {
+export function ConsumerGroups({store, name}) {
   const [group, setGroup] = useState(null);
-  const groups = useLoad(async ({signal}) => (await call(['XINFO', 'GROUPS', name], {store, signal})).map(toMap), [version]);
+  const groups = useLoad(async ({signal}) => (await call(['XINFO', 'GROUPS', name], {store, signal})).map(toMap), []);
   const toggle = row => html`
     <button class="link" aria-expanded=${row.name === group} onClick=${() => setGroup(row.name === group ? null : row.name)}>${label(row.name)}</button>`;
   return html`<${Loaded} from=${groups} needs="+xinfo|groups">${rows => html`
@@ -49,6 +48,6 @@ export function ConsumerGroups({store, name, version}) {
       {title: 'Last delivered ID', kind: 'mono', cell: row => row['last-delivered-id']},
     ]} />
     ${rows.some(row => row.name === group) && html`
-      <div key=${group}><${Consumers} ...${{store, name, group, version}} /><${Pending} ...${{store, name, group, version}} /></div>`}`}
+      <div key=${group}><${Consumers} ...${{store, name, group}} /><${Pending} ...${{store, name, group}} /></div>`}`}
   <//>`;
 }

@@ -1,9 +1,10 @@
-// Loading, polling and URL routing.
-import {useEffect, useState} from './preact-hooks.js';
+// Loading, polling, actions and URL routing.
+import {useEffect, useRef, useState} from './preact-hooks.js';
 
 export {useEffect, useLayoutEffect, useMemo, useRef, useState} from './preact-hooks.js';
 
 const RETRY_MILLIS = 2000;
+const QUIET_MILLIS_MAX = 60_000;
 
 /** Transient errors, as in a failover. */
 export const isTransient = failure =>
@@ -18,15 +19,51 @@ export async function pause(millis, signal) {
   signal.throwIfAborted();
 }
 
+/** Loads again all that is shown. Whatever changes data calls this, so no view needs to know what another one shows. */
+export const reloadAll = () => dispatchEvent(new Event('outdated'));
+
+export const useOutdated = listener => useEffect(() => {
+  addEventListener('outdated', listener);
+  return () => removeEventListener('outdated', listener);
+}, []);
+
+let [loadsRunning, quietUntil, reloadTimer] = [0, 0, null];
+
+async function timed(loading) {
+  const began = Date.now();
+  loadsRunning++;
+  try {
+    return await loading;
+  } finally {
+    loadsRunning--;
+    quietUntil = Math.max(quietUntil, Date.now() + Math.min(10 * (Date.now() - began), QUIET_MILLIS_MAX));
+  }
+}
+
 /**
- * Calls load({signal, previous, publish}) when the inputs change, and at the polling interval.
+ * As reloadAll, for changes that may come all the time, such as expiries. It interrupts no load and no dialog.
+ * To spare the server, it also waits ten times as long as the last loads took.
+ */
+export function reloadSoon() {
+  reloadTimer ??= setInterval(() => {
+    if (loadsRunning === 0 && Date.now() >= quietUntil && !document.querySelector('dialog')) {
+      clearInterval(reloadTimer);
+      reloadTimer = null;
+      reloadAll();
+    }
+  }, 500);
+}
+
+/**
+ * Calls load({signal, previous, publish}) when the inputs change, at the polling interval, and on reloadAll.
  * Only a denial or too large a reply ends the polling: it would fill the log of denials, or the network.
  */
-export function useLoad(load, inputs, every) {
+export function useLoad(load, inputs, every, {ignoresChanges} = {}) {
   const id = JSON.stringify(inputs);
   const [state, setState] = useState({});
   const [round, setRound] = useState(0);
   const reload = () => setRound(last => last + 1);
+  useOutdated(() => ignoresChanges || reload());
   useEffect(() => {
     const abort = new AbortController();
     const signal = abort.signal;
@@ -36,7 +73,8 @@ export function useLoad(load, inputs, every) {
       for (let wait = 0; wait !== undefined; ) {
         await pause(wait, signal);
         try {
-          publish(await load({signal, previous, publish}), true);
+          const loading = load({signal, previous, publish});
+          publish(await (every ? loading : timed(loading)), true);
           wait = every;
         } catch (error) {
           signal.throwIfAborted();
@@ -44,15 +82,41 @@ export function useLoad(load, inputs, every) {
           setState({id, data: wait && previous, error});
         }
       }
-      addEventListener('outdated', reload, {signal});
     })().catch(error => signal.aborted || reportError(error));
     return () => abort.abort();
   }, [id, round]);
   return {...(state.id === id && state), reload};
 }
 
-/** Loads again whatever does not poll. */
-export const reloadAll = () => dispatchEvent(new Event('outdated'));
+/** As useLoad, but the last data stays until that for new inputs arrives. The controls in it thus keep the focus. */
+export function useLoadInPlace(load, inputs) {
+  const state = useLoad(load, inputs);
+  const last = useRef();
+  if (state.data !== undefined || state.error) {
+    last.current = state.data;
+  }
+  return {...state, data: last.current};
+}
+
+/**
+ * Something that the user starts. run(input) calls action(signal, input), unless that is still running.
+ * The signal is aborted by stop(), and when the component goes away.
+ */
+export function useAction(action) {
+  const running = useRef(null);
+  const [state, setState] = useState({});
+  const stop = () => running.current?.abort();
+  useEffect(() => stop, []);
+  const run = async input => {
+    if (!running.current) {
+      running.current = new AbortController();
+      setState({isBusy: true});
+      setState(await action(running.current.signal, input).then(() => ({}), error => ({error})));
+      running.current = null;
+    }
+  };
+  return {...state, run, stop};
+}
 
 const kept = new Map();
 

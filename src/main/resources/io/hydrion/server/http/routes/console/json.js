@@ -6,7 +6,7 @@ import {Json} from './editor.js';
 import {counted, size} from './format.js';
 import {useLoad, useState} from './hooks.js';
 import {changeIf} from './types.js';
-import {Empty, html, Loaded} from './ui.js';
+import {Empty, html, Loaded, SearchField} from './ui.js';
 
 const SHOWN_BYTES = 256 << 10;
 const LAYOUT = ['INDENT', '  ', 'NEWLINE', '\n', 'SPACE', ' '];
@@ -17,24 +17,23 @@ const unwrapped = array => array.split('\n').slice(1, -1).map(line => line.slice
 /** What has been typed, as a JSONPath. */
 const jsonPath = typed => (/^\.?$/.test(typed) ? '$' : /^\$($|[.[])/.test(typed) ? typed : `$${/^[.[]/.test(typed) ? '' : '.'}${typed}`);
 
-export function JsonValue({store, name, version, onChange}) {
+export function JsonValue({store, name}) {
   const [typed, setTyped] = useState('$');
   const page = useLoad(async ({signal}) => {
-    const path = utf8(jsonPath(typed));
+    const path = utf8(jsonPath(typed.trim()));
     const sizes = await call(['JSON.DEBUG', 'MEMORY', name, path], {store, signal});
     const bytes = sizes.reduce((sum, each) => sum + each, 0);
     const all = bytes > SHOWN_BYTES ? null : await call(['JSON.GET', name, ...LAYOUT, path], {store, signal});
     const matches = all === null ? sizes.length : JSON.parse(all).length;
     return {path, bytes, all, matches, text: all && visibleJson(decode(matches === 1 ? unwrapped(all) : all))};
-  }, [typed, version]);
+  }, [typed]);
   const edit = ({path, all, text}) => ask({
     title: 'Edit the value', confirm: 'Save', fields: [{label: 'Value', value: utf8(text), isJson: true}],
-    action: value => changeIf(['JSON.GET', name, ...LAYOUT, path], all, ['JSON.SET', name, path, value, 'XX'], store).then(onChange),
+    action: value => changeIf(['JSON.GET', name, ...LAYOUT, path], all, ['JSON.SET', name, path, value, 'XX'], store),
   });
   return html`
     <div class="toolbar">
-      <input type="search" class="wide mono" aria-label="Path" placeholder="A path, such as $.items[0]" defaultValue="$"
-        onChange=${event => setTyped(event.target.value.trim())} />
+      <${SearchField} class="wide mono" label="Path" placeholder="A path, such as $.items[0]" value=${typed} onChange=${setTyped} />
     </div>
     <${Loaded} from=${page} needs="+json.get +json.debug">${shown => shown.bytes > SHOWN_BYTES
       ? html`<${Empty} title="Too large to show">This takes ${size(shown.bytes)}. Give the path of a part.<//>`

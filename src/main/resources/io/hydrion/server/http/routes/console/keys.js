@@ -2,12 +2,12 @@
 import {call, Failure, pipeline, toMap} from './api.js';
 import {escaped, literalPattern, patternOf, preview, unescaped} from './bytes.js';
 import {Dialog, Form, showDialog} from './dialog.js';
-import {count, counted, duration, percent, size} from './format.js';
-import {go, linkWith, useEffect, useMemo, useRef, useState} from './hooks.js';
+import {count, counted, percent, size} from './format.js';
+import {go, linkWith, useRef, useState} from './hooks.js';
 import {change, typeLabel, TYPES} from './types.js';
-import {Badge, Card, Empty, html, Icon, IconButton, Loaded, Meter, Page, Problem, Select, StorePicker, useStores} from './ui.js';
+import {Badge, Card, Countdown, Empty, html, Icon, IconButton, Loaded, Meter, Page, Problem, Reload, SearchField, Select, Split, StorePicker, useStores} from './ui.js';
 import {Value} from './value.js';
-import {SLOTS, useWalk, WALK_NEEDS} from './walk.js';
+import {rowsOf, SLOTS, useWalk, WALK_NEEDS} from './walk.js';
 
 const ORDERS = [['NAME', 'By name'], ['BYTES', 'Largest first'], ['TTL', 'Soonest to expire']];
 const DELIMITERS = [[':', 'Tree by :'], ['/', 'Tree by /'], ['.', 'Tree by .'], ['', 'Flat list']];
@@ -43,18 +43,16 @@ async function deleteMatching({store, match, type, signal}, onProgress) {
   }
 }
 
-function DeleteDialog({store, match, type, onChange}) {
+function DeleteDialog({store, match, type}) {
   const walk = useWalk({store, match, type, limit: 5});
   const [deleted, setDeleted] = useState(null);
-  const abort = useMemo(() => new AbortController(), []);
-  useEffect(() => () => abort.abort(), []);
   const {keys = 0, bytes, leaves = []} = walk.data ?? {};
   return html`
     <${Dialog} title="Delete by pattern" isDanger isReady=${!!walk.isDone && keys > 0}
         confirm=${walk.isDone ? `Delete ${counted(keys, 'key')}` : 'Counting…'}
-        action=${() => deleteMatching({store, match, type, signal: abort.signal}, setDeleted).finally(onChange)}>
+        action=${signal => deleteMatching({store, match, type, signal}, setDeleted)}>
       <p>
-        <code>${escaped(match)}</code> matches <b>${counted(keys, `${type} key`)}</b> with ${size(bytes)} in the
+        <code>${preview(match, Infinity)}</code> matches <b>${counted(keys, `${type} key`)}</b> with ${size(bytes)} in the
         store <b>${store || 'default'}</b>. Deleting them cannot be undone.
       </p>
       ${keys > 0 && html`<pre>${leaves.map(({name}) => preview(name)).join('\n')}${keys > leaves.length && '\n…'}</pre>`}
@@ -63,19 +61,18 @@ function DeleteDialog({store, match, type, onChange}) {
     <//>`;
 }
 
-function NewKeyDialog({store, onChange}) {
+function NewKeyDialog({store}) {
   const [type, setType] = useState('string');
   const action = async (key, ...values) => {
     if (await call(['EXISTS', key], {store})) {
       throw new Failure('ERR This key exists.');
     }
     await change(TYPES[type].add(key, ...values), store);
-    onChange();
     go({key: escaped(key)});
   };
   const options = Object.keys(TYPES).filter(name => TYPES[name].add).map(name => [name, typeLabel(name)]);
   return html`
-    <${Form} title="New key" confirm="Create" action=${action} fields=${[{label: 'Name'}, ...TYPES[type].fields]}>
+    <${Form} title="New key" confirm="Create" action=${action} fields=${[{label: 'Name', isName: true}, ...TYPES[type].fields]}>
       <label>Type<${Select} label="Type" value=${type} options=${options} onChange=${setType} /></label>
     <//>`;
 }
@@ -106,12 +103,12 @@ function Prefix({prefix: {name, keys, bytes}, parent, isPartial, total, tree}) {
     ${isOpen && html`<div class="branch"><${Level} prefix=${name} tree=${tree} /></div>`}`;
 }
 
-const Leaf = ({leaf: {name, type, bytes, ttl, isCut}, parent, tree}) => html`
+const Leaf = ({leaf: {name, type, bytes, expiresAt, isCut}, parent, tree}) => html`
   <div class="row">
     <a href=${isCut ? undefined : linkWith({key: escaped(name)})} aria-current=${name === tree.selected}
         title=${isCut ? 'This name is too long to be opened here.' : undefined}>
       <${Badge} tone="type ${type}">${typeLabel(type)}<//><span class="name">${preview(name.slice(parent.length)) || html`<i>(empty)</i>`}</span>
-      <span class="figure">${ttl >= 0 && `TTL ${duration(ttl)}`}</span><span class="figure">${size(bytes)}</span>
+      <span class="figure">${expiresAt < Infinity && html`<${Countdown} prefix="TTL" to=${expiresAt} />`}</span><span class="figure">${size(bytes)}</span>
     </a>
   </div>`;
 
@@ -126,8 +123,9 @@ function Level({prefix, tree}) {
       </div>`}
     ${keys === 0 && walk.isDone && html`
       <${Empty} title="No keys">${tree.query.match || tree.query.type ? 'No key that you may read matches this filter.' : 'There are none here that you may read.'}<//>`}
-    ${prefixes.map(each => html`<${Prefix} key=${each.name} prefix=${each} parent=${prefix} isPartial=${isPartial} total=${bytes} tree=${tree} />`)}
-    ${leaves.map(leaf => html`<${Leaf} key=${leaf.name} leaf=${leaf} parent=${prefix} tree=${tree} />`)}
+    ${rowsOf({prefixes, leaves}, tree.query.order).map(row => (row.type
+      ? html`<${Leaf} key=${row.name} leaf=${row} parent=${prefix} tree=${tree} />`
+      : html`<${Prefix} key=${row.name} prefix=${row} parent=${prefix} isPartial=${isPartial} total=${bytes} tree=${tree} />`))}
     ${(isPartial || leafKeys > leaves.length) && html`
       <div class="summary">
         ${isPartial ? 'Only the largest prefixes are shown. ' : `${count(leaves.length)} of ${count(leafKeys)}. `}
@@ -138,39 +136,37 @@ function Level({prefix, tree}) {
 
 export function Keys({route}) {
   const stores = useStores();
-  const [version, setVersion] = useState(0);
-  const onChange = () => setVersion(last => last + 1);
   const {filter = '', type = '', order = 'NAME', delimiter = ':'} = route;
   const store = route.store ?? stores.data?.[0]?.[0] ?? '';
   const match = patternOf(filter);
   const field = useRef(); // its value may not be in the URL yet
   const selected = route.key === undefined ? undefined : unescaped(route.key);
-  const onDelete = pattern => showDialog(html`<${DeleteDialog} store=${store} match=${pattern} type=${type} onChange=${onChange} />`);
-  const tree = {query: {store, match, type, order, delimiter: unescaped(delimiter), version}, selected, onDelete};
+  const onDelete = pattern => showDialog(html`<${DeleteDialog} store=${store} match=${pattern} type=${type} />`);
+  const tree = {query: {store, match, type, order, delimiter: unescaped(delimiter)}, selected, onDelete};
   const tools = html`
     <${StorePicker} stores=${stores.data ?? []} store=${store} />
     <button onClick=${() => onDelete(patternOf(field.current?.value ?? filter) || '*')}>Delete matching…</button>
-    <button class="primary" onClick=${() => showDialog(html`<${NewKeyDialog} store=${store} onChange=${onChange} />`)}>New key</button>`;
+    <button class="primary" onClick=${() => showDialog(html`<${NewKeyDialog} store=${store} />`)}>New key</button>`;
   return html`
     <${Page} title="Keys" about="Browse and edit keys." tools=${tools}>
       <${Loaded} from=${stores}>${() => html`
-        <div class="split">
+        <${Split} selected=${selected}>
           <${Card}>
             <div class="toolbar">
-              <input key=${filter} ref=${field} type="search" class="wide" data-main aria-label="Filter" placeholder="Filter by a word, or a pattern such as user:*"
-                defaultValue=${filter} onChange=${({target}) => go({filter: target.value || null})} />
+              <${SearchField} field=${field} data-main label="Filter" placeholder="Filter by a word, or a pattern such as user:*"
+                value=${filter} onChange=${filter => go({filter: filter || null})} />
               <${Select} label="Type" value=${type} onChange=${type => go({type: type || null})}
                 options=${[['', 'All types'], ...Object.keys(TYPES).map(name => [name, typeLabel(name)])]} />
               <${Select} label="Order" value=${order} options=${ORDERS} onChange=${order => go({order})} />
               <${Select} label="Grouping" value=${delimiter} options=${DELIMITERS} onChange=${delimiter => go({delimiter})} />
-              <${IconButton} icon="reload" label="Count again" onClick=${onChange} />
+              <${Reload} label="Count again" />
             </div>
             <div class="tree keys" onKeyDown=${moveFocus}><${Level} prefix="" tree=${tree} /></div>
           <//>
           ${selected === undefined
             ? html`<${Card}><${Empty} title="No key is open">Choose a key to see and edit its value.<//><//>`
-            : html`<${Value} key=${`${store} ${selected}`} store=${store} name=${selected} onChange=${onChange} />`}
-        </div>`}
+            : html`<${Value} key=${`${store} ${selected}`} store=${store} name=${selected} />`}
+        <//>`}
       <//>
     <//>`;
 }

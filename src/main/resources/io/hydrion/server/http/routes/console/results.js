@@ -1,25 +1,29 @@
 // Results in a grid, and as files.
 import {decode, escaped, preview, toArray, utf8} from './bytes.js';
-import {rounder} from './format.js';
-import {useState} from './hooks.js';
+import {decimal, rounder} from './format.js';
+import {useAction} from './hooks.js';
 import {html, Icon} from './ui.js';
 
 const CELL_BYTES = 1000;
 
 export const isNumber = type => /^(I\d|F\d|DECIMAL|NUMERIC)/.test(type);
 
+const isFloat = type => /^F\d/.test(type);
+
+/** The server writes doubles as Redis does, which gives an exponent even to 187588.88999999623. Exact numbers have none. */
+const plain = (cell, type) => (isNumber(type) && /\de/i.test(cell) ? String(Number(cell)) : cell);
+
 /** The columns of a Table for the reply to a query. A cell's tooltip has what is rounded or cut off. */
 export const gridColumns = (names, types, rows) => names.map((name, at) => {
   const type = types[at];
-  const show = /^(F\d|DECIMAL|NUMERIC)/.test(type) ? rounder(rows.map(row => row[at])) : type === 'BOOL' ? cell => String(!!cell) : cell => preview(cell, CELL_BYTES);
+  const whole = cell => preview(plain(cell, type), CELL_BYTES);
+  const show = isFloat(type) ? rounder(rows.map(row => row[at])) : isNumber(type) ? cell => decimal(whole(cell)) : type === 'BOOL' ? cell => String(!!cell) : whole;
   return {
-    title: html`${escaped(name)} <small>${type}</small>`,
+    title: html`${preview(name)} <small>${type}</small>`,
     kind: isNumber(type) ? 'number' : 'line',
-    cell: ({[at]: cell}) => (cell === null ? html`<i>NULL</i>` : html`<span title=${preview(cell, CELL_BYTES)}>${show(cell)}</span>`),
+    cell: ({[at]: cell}) => (cell === null ? html`<i>NULL</i>` : html`<span title=${whole(cell)}>${show(cell)}</span>`),
   };
 });
-
-// The functions below serialize values without rounding.
 
 /** Puts an apostrophe before a text that a spreadsheet would run as a formula. */
 const inert = text => (/^\s*[=+\-@]/.test(text) && !/^[-+](\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i.test(text) ? `'${text}` : text);
@@ -36,9 +40,13 @@ const json = value => (Array.isArray(value) ? `[${value.map(json).join(',')}]`
   : typeof value === 'string' ? utf8(JSON.stringify(decode(value) ?? escaped(value)))
   : value instanceof Error ? utf8(JSON.stringify({error: value.message})) : String(value));
 
-/** The files for the reply to a query. */
-export function tableFiles([names, types, rows]) {
-  const typed = row => row.map((cell, at) => (types[at] === 'BOOL' && cell !== null ? !!cell : cell));
+/** The last digits of a floating-point sum are rounding errors, which depend on the order of the rows. */
+const SUM = new Intl.NumberFormat('en', {maximumSignificantDigits: 12, maximumFractionDigits: 4, roundingPriority: 'morePrecision', useGrouping: false});
+
+/** The files for the reply to a query. Values keep all their digits, except the floating-point numbers of one that hasSums. */
+export function tableFiles([names, types, rows], hasSums) {
+  const value = (cell, type) => (type === 'BOOL' ? !!cell : hasSums && isFloat(type) && Number.isFinite(+cell) ? SUM.format(cell) : plain(cell, type));
+  const typed = row => row.map((cell, at) => (cell === null ? null : value(cell, types[at])));
   const keys = names.map((name, at) => json(names.indexOf(name) === at ? name : `${name}_${at + 1}`));
   const member = (cell, at) => `${keys[at]}:${isNumber(types[at]) && /^-?\d/.test(cell) ? cell : json(cell)}`; // inf and nan are strings
   return {
@@ -55,9 +63,7 @@ export const replyFiles = reply => ({
 
 /** Buttons that save one of the files that load() returns. */
 export function Save({load, onError}) {
-  const [isBusy, setBusy] = useState(false);
-  const save = async format => {
-    setBusy(true);
+  const {run, isBusy} = useAction(async (_, format) => {
     try {
       const href = URL.createObjectURL(new Blob([toArray((await load())[format]())], {type: 'application/octet-stream'}));
       Object.assign(document.createElement('a'), {href, download: `result.${format}`}).click();
@@ -65,10 +71,9 @@ export function Save({load, onError}) {
     } catch (error) {
       onError(error);
     }
-    setBusy(false);
-  };
+  });
   return ['CSV', 'JSON'].map(format => html`
-    <button aria-label="Save as ${format}" title="Save as ${format}" disabled=${isBusy} onClick=${() => save(format.toLowerCase())}>
+    <button aria-label="Save as ${format}" title="Save as ${format}" aria-disabled=${isBusy} onClick=${() => run(format.toLowerCase())}>
       <${Icon} name="download" />${format}
     </button>`);
 }

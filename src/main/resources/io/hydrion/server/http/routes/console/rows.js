@@ -1,6 +1,6 @@
 // Reads a page of a collection, or searches it. The search runs in the browser, because no command looks into values or decodes them.
 import {call} from './api.js';
-import {decode} from './bytes.js';
+import {searchable} from './bytes.js';
 import {CELL, decodeValue, mayBeEncoded} from './formats.js';
 import {pause} from './hooks.js';
 
@@ -41,7 +41,7 @@ function matcher(filter, signal) {
         pausedAt = performance.now();
       }
       const decoded = mayBeEncoded(bytes) ? (await decodeValue(bytes, CELL))?.text : undefined;
-      if (hasParts(decoded ?? ((/[\x80-\xff]/.test(bytes) && decode(bytes)) || bytes), parts)) {
+      if (hasParts(decoded ?? searchable(bytes), parts)) {
         return true;
       }
     }

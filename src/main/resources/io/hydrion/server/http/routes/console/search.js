@@ -3,7 +3,7 @@ import {call, Failure, pairs, pipeline, toMap} from './api.js';
 import {escaped, preview, unescaped, utf8} from './bytes.js';
 import {count, counted, percent, size} from './format.js';
 import {go, link, linkWith, pause, useLayoutEffect, useLoad, useRef, useState} from './hooks.js';
-import {Badge, Card, Empty, Facts, html, IconButton, Loaded, Meter, Notice, Page, Problem, Select, StorePicker, Table, Tabs, usePager, useStores} from './ui.js';
+import {Badge, Card, Empty, Facts, html, Loaded, Meter, Notice, Page, Problem, Reload, Select, Split, StorePicker, Table, Tabs, usePages, useStores, VERBATIM} from './ui.js';
 import {storedVector} from './vectors.js';
 
 const INDEXES_MAX = 200;
@@ -49,7 +49,7 @@ async function readIndexes(store, {signal, publish}) {
 
 function Fields({fields}) {
   const options = field => [
-    ...Object.entries(field.options).filter(([, value]) => value !== '').map(([name, value]) => `${name} ${escaped(String(value))}`), ...field.flags,
+    ...Object.entries(field.options).filter(([, value]) => value !== '').map(([name, value]) => `${name} ${preview(value)}`), ...field.flags,
   ];
   const filter = ({name, type, flags}) => type in FILTERS && !flags.includes('NOINDEX') && `@${preview(name).replace(/[^\p{L}\p{N}_]/gu, '\\$&')}:${FILTERS[type]}`;
   return html`<${Table} rows=${fields} columns=${[
@@ -74,10 +74,9 @@ function plainQuery(bytes, fields) {
 }
 
 function Hits({store, index, query, sort, isPlain}) {
-  const [from, pager] = usePager();
   const fields = index.fields.slice(0, COLUMNS_MAX);
   const isJson = index.rule.key_type === 'JSON';
-  const hits = useLoad(async ({signal}) => {
+  const hits = usePages(async (from, {signal}) => {
     const typed = utf8(query.trim());
     const order = sort ? ['SORTBY', unescaped(sort.slice(1)), sort[0] === '-' ? 'DESC' : 'ASC'] : [];
     const [total, ...rest] = await call([
@@ -85,8 +84,8 @@ function Hits({store, index, query, sort, isPlain}) {
       'RETURN', fields.length, ...fields.map(({name}) => name),
       ...order, 'LIMIT', from, PAGE_ROWS, 'DIALECT', 3,
     ], {store, signal});
-    return {total, rows: Array.from({length: rest.length / 3}, (_, at) => ({key: rest[3 * at], score: +rest[3 * at + 1], values: new Map(pairs(rest[3 * at + 2]))}))};
-  }, [from]);
+    return {from, total, rows: Array.from({length: rest.length / 3}, (_, at) => ({key: rest[3 * at], score: +rest[3 * at + 1], values: new Map(pairs(rest[3 * at + 2]))}))};
+  });
   const column = ({name, type, options}) => ({
     title: preview(name, 40), kind: type === 'NUMERIC' ? 'number' : 'line',
     cell: ({values}) => {
@@ -95,13 +94,13 @@ function Hits({store, index, query, sort, isPlain}) {
       return text === false ? html`<i>–</i>` : html`<span title=${text}>${text}</span>`;
     },
   });
-  return html`<${Loaded} from=${hits} needs="+ft.search">${({total, rows}) => html`
+  return html`<${Loaded} from=${hits} needs="+ft.search">${({from, total, rows}) => html`
     <${Table} rows=${rows} empty=${html`<${Empty} title="No hits">No document of this index matches the query.<//>`} columns=${[
       {title: 'Key', kind: 'mono tight', cell: ({key}) => html`<a href=${link({view: 'keys', store, key: escaped(key)})}>${preview(key, 60)}</a>`},
       {title: 'Score', kind: 'number tight', cell: ({score}) => score.toFixed(3)},
       ...fields.map(column),
     ]} />
-    ${total > 0 && pager(from + PAGE_ROWS < total ? from + PAGE_ROWS : null, counted(total, 'hit'))}`}
+    ${total > 0 && hits.pager(from + PAGE_ROWS < total ? from + PAGE_ROWS : null, counted(total, 'hit'))}`}
   <//>
   ${!isPlain && /Syntax error|Unknown field|No such parameter/.test(hits.error?.message) && html`
     <div class="toolbar">Characters such as @ and - have a meaning in a query.<a href=${linkWith({mode: 'plain'})}>Search as plain text</a></div>`}`;
@@ -122,7 +121,7 @@ function Query({store, index, route: {query = '', sort = '', mode}}) {
   };
   return html`
     <form class="toolbar query" onSubmit=${submit}>
-      <input ref=${field} type="search" class="wide mono" data-main aria-label="Query" autocomplete="off" spellcheck=${false}
+      <input ref=${field} type="search" class="wide mono" data-main aria-label="Query" ...${VERBATIM}
         placeholder=${isPlain ? 'Words, or a whole tag such as an e-mail address' : 'Words, or filters as the tab Fields shows them'} />
       <${Select} label="Mode" value=${isPlain ? 'plain' : ''} options=${[['', 'Query syntax'], ['plain', 'Plain text']]}
         onChange=${mode => go({mode: mode || null, query: field.current.value || null})} />
@@ -172,7 +171,7 @@ function Indexes({store, route}) {
           <br /><br /><code>${EXAMPLE}</code>
         <//>
       <//>` : html`
-      <div class="split narrow">
+      <${Split} isNarrow selected=${route.index}>
         <${Card} title="Indexes">
           <div class="tree">
             ${indexes.map(index => html`<${IndexRow} index=${index} isOpen=${index === open} />`)}
@@ -182,18 +181,16 @@ function Indexes({store, route}) {
         ${!open ? html`<${Card}><${Empty} title="There is no such index">Choose one from the list.<//><//>`
           : open.error ? html`<${Problem} error=${open.error} needs="+ft.info, and the keys that the index covers" retry=${list.reload} />`
           : html`<${Index} key=${open.name} store=${store} index=${open} route=${route} />`}
-      </div>`;
+      <//>`;
   }}<//>`;
 }
 
 export function Search({route}) {
   const stores = useStores();
-  const [version, setVersion] = useState(0);
-  const reload = () => setVersion(last => last + 1);
   const store = route.store ?? stores.data?.[0]?.[0] ?? '';
-  const tools = html`<${StorePicker} stores=${stores.data ?? []} store=${store} /><${IconButton} icon="reload" label="Read again" onClick=${reload} />`;
+  const tools = html`<${StorePicker} stores=${stores.data ?? []} store=${store} /><${Reload} />`;
   return html`
     <${Page} title="Search" about="The indexes of a store, and what a query finds in them." tools=${tools}>
-      <${Loaded} from=${stores}>${() => html`<${Indexes} key=${`${version} ${store}`} store=${store} route=${route} />`}<//>
+      <${Loaded} from=${stores}>${() => html`<${Indexes} key=${store} store=${store} route=${route} />`}<//>
     <//>`;
 }

@@ -3,7 +3,7 @@ import {call, toMap} from './api.js';
 import {preview} from './bytes.js';
 import {Chart} from './chart.js';
 import {count, dateTime, exactDuration} from './format.js';
-import {useLoad, useState} from './hooks.js';
+import {useLoadInPlace, useState} from './hooks.js';
 import {Empty, Facts, html, Loaded, Select} from './ui.js';
 
 // More samples than this are aggregated by the server.
@@ -40,10 +40,10 @@ function facts({totalSamples, firstTimestamp, lastTimestamp, retentionTime, dupl
   };
 }
 
-export function SeriesValue({store, name, version}) {
+export function SeriesValue({store, name}) {
   const [span, setSpan] = useState('All');
   const [aggregator, setAggregator] = useState('avg');
-  const content = useLoad(({signal}) => read(name, SPANS[span], aggregator, {store, signal}), [span, aggregator, version]);
+  const content = useLoadInPlace(({signal}) => read(name, SPANS[span], aggregator, {store, signal}), [span, aggregator]);
   return html`<${Loaded} from=${content} needs="+ts.info +ts.range">${({info, bucket, x, series}) => html`
     <${Facts} facts=${facts(info)} />
     ${x.length === 0 ? html`<${Empty} title="No samples">TS.ADD adds one.<//>` : html`

@@ -1,9 +1,9 @@
 // A filter or a sketch: its parameters, what it can list, and a field to ask it about an item.
 import {call} from './api.js';
-import {preview, unescaped} from './bytes.js';
+import {preview, utf8} from './bytes.js';
 import {rounder} from './format.js';
 import {useLoad, useState} from './hooks.js';
-import {Facts, html, Loaded, Table} from './ui.js';
+import {Facts, html, Loaded, Table, VERBATIM} from './ui.js';
 
 const QUANTILES = [0, 0.01, 0.25, 0.5, 0.75, 0.9, 0.99, 0.999, 1];
 
@@ -25,21 +25,21 @@ export const SKETCHES = {
   },
 };
 
-export function SketchValue({store, name, type, version}) {
+export function SketchValue({store, name, type}) {
   const {family, subject = 'an item', ask, answer, columns, list, rows} = SKETCHES[type];
   const [item, setItem] = useState('');
   const content = useLoad(async ({signal}) => ({
     info: pairs(await call([`${family}.INFO`, name], {store, signal})),
     listed: list && rows(await call(list(name), {store, signal})),
-  }), [version]);
+  }), []);
   const reply = useLoad(async ({signal}) => ({
-    text: item && answer(await call([`${family}.${ask}`, name, unescaped(item)], {store, signal})),
-  }), [item, version]);
+    text: item && answer(await call([`${family}.${ask}`, name, utf8(item)], {store, signal})),
+  }), [item]);
   const column = (title, at) => ({title, kind: 'mono', cell: row => preview(String(row[at]), 500)});
   return html`<${Loaded} from=${content} needs="+@read">${({info, listed}) => html`
     <${Facts} facts=${Object.fromEntries(info.map(([fact, value]) => [fact, String(value ?? 'none')]))} />
     <div class="toolbar">
-      <input type="search" aria-label="Ask about" placeholder="Ask about ${subject}" onInput=${({target}) => setItem(target.value)} />
+      <input type="search" aria-label="Ask about" ...${VERBATIM} placeholder="Ask about ${subject}" onInput=${({target}) => setItem(target.value)} />
       <span class="wide" role="status">${reply.error?.message ?? reply.data?.text}</span>
     </div>
     ${listed && html`<${Table} rows=${listed} columns=${columns.map(column)} />`}`}

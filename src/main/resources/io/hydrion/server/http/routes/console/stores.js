@@ -4,7 +4,7 @@ import {escaped, preview} from './bytes.js';
 import {Chart} from './chart.js';
 import {ask} from './dialog.js';
 import {count, duration, nanos, percent, size} from './format.js';
-import {go, link, linkWith, useLoad, useState} from './hooks.js';
+import {go, link, linkWith, useAction, useLoad} from './hooks.js';
 import {Badge, Card, Empty, Facts, html, Loaded, Meter, NodePicker, Page, Problem, Table} from './ui.js';
 import {SLOTS, useWalk, WALK_NEEDS} from './walk.js';
 
@@ -69,11 +69,9 @@ function HotKeys() {
     const reply = await call(['HOTKEYS', 'GET'], {signal});
     return reply && toMap(reply[0]);
   }, [], 2000);
-  const [error, setError] = useState(null);
-  const start = () => call(['HOTKEYS', 'START', 'METRICS', 1, 'CPU', 'COUNT', TOP, 'DURATION', SAMPLE_SECONDS])
-    .then(() => setError(null), setError).then(report.reload);
+  const {run, isBusy, error} = useAction(() => call(['HOTKEYS', 'START', 'METRICS', 1, 'CPU', 'COUNT', TOP, 'DURATION', SAMPLE_SECONDS]).finally(report.reload));
   const isActive = !!report.data?.['tracking-active'];
-  const button = html`<button disabled=${isActive || !!report.error} onClick=${start}>${isActive ? 'Measuring…' : `Measure for ${SAMPLE_SECONDS} s`}</button>`;
+  const button = html`<button aria-disabled=${isBusy || isActive || !!report.error} onClick=${run}>${isActive ? 'Measuring…' : `Measure for ${SAMPLE_SECONDS} s`}</button>`;
   return html`
     <${Card} title="Hot keys of this node, in all stores" tools=${button}>
       ${error && html`<${Problem} error=${error} needs="+hotkeys" />`}
@@ -89,7 +87,7 @@ function HotKeys() {
     <//>`;
 }
 
-function Details({store, node, onChange}) {
+function Details({store, node}) {
   const policy = store.policy === 'auto' && !store.maxmemory ? store.info.maxmemory_policy : store.policy;
   const offered = policy ?? 'noeviction';
   const alter = () => ask({
@@ -98,13 +96,13 @@ function Details({store, node, onChange}) {
       title: 'The memory limit of the server',
       text: 'This sets maxmemory of this node: a size such as 200mb, or 0 for none. Unless the policy is noeviction, keys beyond it are evicted at once.',
       fields: [{label: 'Limit', value: store.info.maxmemory}],
-      action: limit => call(['CONFIG', 'SET', 'maxmemory', limit]).then(onChange),
+      action: limit => call(['CONFIG', 'SET', 'maxmemory', limit]),
     } : {
       title: `The memory limit of ${store.name}`,
       text: 'A size such as 200mb, or 0 for none. Unless the policy is noeviction, keys beyond it are evicted at once.',
       fields: [{label: 'Limit', value: store.maxmemory}, {label: 'Policy', value: offered}],
       // A first limit would turn the policy "auto" into one that evicts.
-      action: (limit, chosen) => call(['STORE.ALTER', store.name, 'MAXMEMORY', limit, ...(chosen === store.policy || (limit === '0' && chosen === offered) ? [] : ['POLICY', chosen])]).then(onChange),
+      action: (limit, chosen) => call(['STORE.ALTER', store.name, 'MAXMEMORY', limit, ...(chosen === store.policy || (limit === '0' && chosen === offered) ? [] : ['POLICY', chosen])]),
     }),
   });
   return html`
@@ -123,7 +121,7 @@ function Details({store, node, onChange}) {
           Hits: count(store.hits),
           Misses: count(store.misses),
           [store.isRest ? 'OOM errors of the server' : 'Rejected writes']: count(store.rejected_writes),
-          ...(store.tier_status && {'Disk tier': escaped(store.tier_status)}),
+          ...(store.tier_status && {'Disk tier': preview(store.tier_status, 1000)}),
         }} />
       <//>
       <${Card} title="Largest keys of ${store.name}"><${LargeKeys} store=${parameterOf(store)} /><//>
@@ -131,22 +129,22 @@ function Details({store, node, onChange}) {
     </div>`;
 }
 
-function create(onCreated) {
+function create() {
   const options = ['MAXMEMORY', 'POLICY', 'TTL', 'ENGINE', 'MAXDISK', 'COMPRESSION'];
   ask({
     title: 'New store', confirm: 'Create', text: 'A database with a name and limits of its own. The engines hybrid and disk need a memory limit.',
     fields: [
       {label: 'Name'},
-      {label: 'Memory limit', placeholder: 'none, or a size such as 200mb'},
+      {label: 'Memory limit', isOptional: true, placeholder: 'none, or a size such as 200mb'},
       {label: 'Policy', options: POLICIES},
-      {label: 'Default TTL', placeholder: 'none, or seconds'},
+      {label: 'Default TTL', isOptional: true, placeholder: 'none, or seconds'},
       {label: 'Engine', options: ['memory', 'hybrid', 'disk']},
-      {label: 'Disk limit', placeholder: 'none, or a size such as 10gb'},
+      {label: 'Disk limit', isOptional: true, placeholder: 'none, or a size such as 10gb'},
       {label: 'Compression', options: ['none', 'lz4', 'zstd', 'brotli']},
     ],
     action: async (name, ...values) => {
       await call(['STORE.CREATE', name, ...values.flatMap((value, at) => (value && value !== 'none' ? [options[at], value] : []))]);
-      onCreated(name);
+      go({store: name});
     },
   });
 }
@@ -171,11 +169,7 @@ export function Stores({route: {store: chosen, node}}) {
     };
   }, [node], 3000);
   const hitRate = ({hits, misses}) => hits / (hits + misses);
-  const onCreated = store => {
-    go({store});
-    stores.reload();
-  };
-  const tools = html`<${NodePicker} node=${node} /><button class="primary" onClick=${() => create(onCreated)}>New store</button>`;
+  const tools = html`<${NodePicker} node=${node} /><button class="primary" onClick=${create}>New store</button>`;
   return html`
     <${Page} title="Stores" about="Memory limits, hit rates and hot keys." tools=${tools}>
       <${Loaded} from=${stores} needs="+store.list +store.info">${({list, first}) => {
@@ -193,7 +187,7 @@ export function Stores({route: {store: chosen, node}}) {
               {title: 'Evicted', kind: 'number', by: store => store.evicted_keys, cell: store => count(store.evicted_keys)},
             ]} />
           <//>
-          ${shown && html`<${Details} store=${shown} node=${node} onChange=${stores.reload} />`}`;
+          ${shown && html`<${Details} store=${shown} node=${node} />`}`;
       }}<//>
     <//>`;
 }

@@ -1,6 +1,6 @@
 // What the readers of binary formats share: a bounded cursor, the values that they produce, and how those are printed.
 // A value is null, a boolean, a number, a BigInt, a string, an array, a Uint8Array, or an instance of one of the classes below.
-import {escaped, fromArray, visibleJson} from './bytes.js';
+import {fromArray, quoted, visibleJson} from './bytes.js';
 
 const DEPTH_MAX = 200;
 const VALUES_MAX = 500_000;
@@ -124,7 +124,7 @@ export function print(root, max) {
     } else if (Array.isArray(value)) {
       writeAll(value, '[]', depth, write);
     } else if (value instanceof Uint8Array) {
-      text += `"${escaped(fromArray(value.subarray(0, max))).replaceAll('"', '\\"')}"`;
+      text += quoted(fromArray(value.subarray(0, max)));
     } else {
       text += typeof value === 'string' ? visibleJson(JSON.stringify(value.slice(0, max))) : String(value);
     }

@@ -7,6 +7,7 @@
 import {call, Failure, pairs} from './api.js';
 import {SKETCHES} from './sketch.js';
 
+const FIELD = {label: 'Field', isName: true};
 const VALUE = {label: 'Value', isLong: true};
 
 // Other clients shift the elements of a list, so the check and the change must be one step.
@@ -56,7 +57,7 @@ export const TYPES = {
     add: (key, value) => ['JSON.SET', key, '$', value, 'NX'],
   },
   hash: {
-    length: 'HLEN', noun: 'field', columns: ['Field', 'Value'], fields: [{label: 'Field'}, VALUE],
+    length: 'HLEN', noun: 'field', columns: ['Field', 'Value'], fields: [FIELD, VALUE],
     page: (key, from, count) => ['HSCAN', key, from, 'COUNT', count],
     rows: scanned(pairs),
     add: (key, field, value) => ['HSETNX', key, field, value],
@@ -94,7 +95,7 @@ export const TYPES = {
     remove: (key, [member]) => ['ZREM', key, member],
   },
   stream: {
-    length: 'XLEN', noun: 'record', columns: ['ID', 'Fields'], fields: [{label: 'Field'}, VALUE],
+    length: 'XLEN', noun: 'record', columns: ['ID', 'Fields'], fields: [FIELD, VALUE],
     page: (key, from, count) => ['XREVRANGE', key, from || '+', '-', 'COUNT', count + 1],
     rows: (items, from, count) => ({
       rows: items.slice(0, count).map(([id, fields]) => Object.assign([id, pairs(fields).map(pair => pair.join(': ')).join(', ')], {fields: pairs(fields)})),

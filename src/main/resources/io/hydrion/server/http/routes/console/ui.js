@@ -2,8 +2,8 @@
 import {h} from 'preact';
 import htm from './htm.js';
 import {Failure, infoFields, members, orElse, pairs, pipeline} from './api.js';
-import {count} from './format.js';
-import {go, isTransient, linkWith, useLoad, useState} from './hooks.js';
+import {count, duration} from './format.js';
+import {go, isTransient, linkWith, reloadAll, reloadSoon, useEffect, useLayoutEffect, useLoad, useLoadInPlace, useRef, useState} from './hooks.js';
 
 export const html = htm.bind(h);
 
@@ -36,6 +36,8 @@ export const Icon = ({name}) => html`<svg class="icon" viewBox="0 0 24 24" aria-
 export const IconButton = ({icon, label, onClick}) => html`
   <button type="button" class="quiet" title=${label} aria-label=${label} onClick=${onClick}><${Icon} name=${icon} /></button>`;
 
+export const Reload = ({label = 'Read again'}) => html`<${IconButton} icon="reload" label=${label} onClick=${reloadAll} />`;
+
 export const Page = ({title, about, tools, children}) => html`
   <header class="page">
     <div><h1>${title}</h1><p>${about}</p></div>
@@ -49,6 +51,18 @@ export const Card = ({title, tools, children}) => html`
     ${children}
   </section>`;
 
+/** A list, and beside it what is selected there. On a narrow screen that comes below the list, so a choice scrolls to it. */
+export function Split({selected, isNarrow, children: [list, details]}) {
+  const pane = useRef();
+  const reveal = () => pane.current.offsetLeft === pane.current.parentNode.offsetLeft && pane.current.scrollIntoView();
+  useLayoutEffect(() => void (selected !== undefined && reveal()), [selected]);
+  return html`
+    <div class="split ${isNarrow ? 'narrow' : ''}">
+      <div class="stack" onClick=${({target}) => target.closest('a[href]') && reveal()}>${list}</div>
+      <div class="stack details" ref=${pane}>${details}</div>
+    </div>`;
+}
+
 export const Stat = ({label, value, note}) => html`
   <div class="card stat"><span>${label}</span><strong>${value}</strong><small>${note}</small></div>`;
 
@@ -56,6 +70,24 @@ export const Badge = ({tone = '', children}) => html`<span class="badge ${tone}"
 
 export const Meter = ({share}) => html`
   <div class="meter"><div style=${{width: `${Math.min(100, 100 * share || 0)}%`}} /></div>`;
+
+/** The time at which a reply of PTTL runs out. It is Infinity for what never expires. */
+export const expiryOf = (ttl, now = Date.now()) => (ttl < 0 ? Infinity : now + Number(ttl));
+
+/** Counts down to a time of expiryOf. The views are then loaded again, since only the server knows whether it was extended. */
+export function Countdown({to, prefix = 'in', onEnd}) {
+  const [, setNow] = useState();
+  const left = to - Date.now();
+  useEffect(() => {
+    if (left <= 0) {
+      onEnd?.();
+      return reloadSoon();
+    }
+    const timer = setInterval(() => setNow(Date.now()), 1000);
+    return () => clearInterval(timer);
+  }, [to, left <= 0]);
+  return `${prefix} ${duration(Math.max(0, left))}`;
+}
 
 export const Facts = ({facts}) => html`
   <dl>${Object.entries(facts).map(([name, value]) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}</dl>`;
@@ -78,7 +110,7 @@ export function Problem({error, needs, retry}) {
       <//>`;
   }
   const again = retry && (isTransient(error) ? ' Trying again…' : html` <button class="link" onClick=${retry}>Try again</button>`);
-  return html`<${Notice} tone="bad" title="That did not work">${error.message.replace(/^(OFFLINE|TOOLARGE|ERR) /, '')}${again}<//>`;
+  return html`<${Notice} tone="bad" title="That did not work">${error.message.replace(/^(OFFLINE|TOOLARGE|ERR) /, '')}${error.advice}${again}<//>`;
 }
 
 /** Renders the result of useLoad: the data (through the child function), an error or a loading state. */
@@ -97,6 +129,25 @@ export const Select = ({label, value, options, onChange}) => html`
   <select aria-label=${label} value=${value} onChange=${event => onChange(event.target.value)}>
     ${options.map(([option, text]) => html`<option value=${option}>${text}</option>`)}
   </select>`;
+
+/** Attributes that keep a browser or a phone's keyboard from changing what is typed. */
+export const VERBATIM = {spellcheck: false, autocomplete: 'off', autocapitalize: 'off', autocorrect: false};
+
+/** A field whose text applies on Enter, when it is left, or when it is emptied. Applying it never disturbs the typing. */
+export function SearchField({label, value, onChange, field, ...attributes}) {
+  const own = useRef();
+  const input = field ?? own;
+  const applied = useRef();
+  useLayoutEffect(() => {
+    if (value !== applied.current) { // as after the Back button
+      input.current.value = applied.current = value;
+    }
+  }, [value]);
+  const apply = () => onChange((applied.current = input.current.value));
+  return html`
+    <input ref=${input} type="search" class="wide" aria-label=${label} ...${VERBATIM} ...${attributes} onChange=${apply}
+      onInput=${({target}) => target.value || apply()} onKeyDown=${({key, isComposing}) => key === 'Enter' && !isComposing && apply()} />`;
+}
 
 /** A column has a title, cell(row), and may have a kind (its CSS class) and a value by(row) to sort by. */
 export function Table({columns, rows, empty, max = 500}) {
@@ -121,20 +172,21 @@ export function Table({columns, rows, empty, max = 500}) {
     ${rows.length > max && html`<footer>The first ${count(max)} of ${count(rows.length)} rows.</footer>`}`;
 }
 
-/** The cursors that have led to the page, and the buttons that change them. */
-export function usePager() {
-  const [trail, setTrail] = useState([0]);
+/** As useLoad, for load(cursor, options). The first cursor is 0. pager(next, text) renders the buttons that change it. */
+export function usePages(load, inputs = []) {
+  const [trail, setTrail] = useState([0]); // the cursors that have led to this page
+  const page = useLoadInPlace(options => load(trail.at(-1), options), [String(trail.at(-1)), ...inputs]);
   const pager = (next, text) => html`
     <footer>
       <span>${text}</span>
       ${(next !== null || trail.length > 1) && html`
         <div class="tools">
           Page ${trail.length}
-          <button disabled=${trail.length === 1} onClick=${() => setTrail(trail.slice(0, -1))}>Previous</button>
-          <button disabled=${next === null} onClick=${() => setTrail([...trail, next])}>Next</button>
+          <button data-repeats aria-disabled=${trail.length === 1} onClick=${() => setTrail(trail.slice(0, -1))}>Previous</button>
+          <button data-repeats aria-disabled=${next === null || !page.isDone} onClick=${() => setTrail([...trail, next])}>Next</button>
         </div>`}
     </footer>`;
-  return [trail.at(-1), pager];
+  return {...page, pager};
 }
 
 /** The databases offered when those with keys cannot be listed: without permission, or on a witness. */

@@ -1,9 +1,9 @@
 // One key: its metadata, and its value in pages.
 import {all, call, Failure, orElse, pipeline, toMap} from './api.js';
-import {escaped, preview} from './bytes.js';
+import {beginning, escaped, preview} from './bytes.js';
 import {Content, Preview} from './content.js';
 import {ask, ShowAll} from './dialog.js';
-import {count, counted, duration, size} from './format.js';
+import {count, counted, size} from './format.js';
 import {mayBeEncoded, WHOLE} from './formats.js';
 import {ConsumerGroups} from './groups.js';
 import {go, link, useLoad, useState} from './hooks.js';
@@ -13,7 +13,7 @@ import {readRows, searchRows} from './rows.js';
 import {SeriesValue} from './series.js';
 import {SKETCHES, SketchValue} from './sketch.js';
 import {change, changeIf, conflict, JSON_TYPE, typeLabel, TYPES} from './types.js';
-import {Badge, Card, Empty, Facts, html, IconButton, Loaded, Select, Table, usePager} from './ui.js';
+import {Badge, Card, Countdown, Empty, expiryOf, Facts, html, IconButton, Loaded, Reload, SearchField, Select, Table, usePages} from './ui.js';
 import {VectorSetValue} from './vectors.js';
 
 const DECODED_FIELDS_MAX = 20; // of one record in a stream
@@ -22,31 +22,30 @@ const SHORT_BYTES = 24; // fits in any cell
 const PAGE_BYTES = 256 << 10; // also the largest value that can be edited
 
 /** Asks for seconds, or for '' if the key or field shall not expire. */
-const askTtl = (noun, millis, action) => ask({
+const askTtl = (noun, expiresAt, action) => ask({
   title: 'Time to live', text: `Leave it empty for a ${noun} that never expires.`, confirm: 'Save',
-  fields: [{label: 'Seconds', value: millis >= 0 ? Math.ceil(Number(millis) / 1000) : ''}],
+  fields: [{label: 'Seconds', isOptional: true, value: expiresAt < Infinity ? Math.max(1, Math.ceil((expiresAt - Date.now()) / 1000)) : ''}],
   action: seconds => (/^([1-9]\d*)?$/.test(seconds) ? action(seconds) : Promise.reject(new Failure('ERR Give a whole number above 0.'))), // 0 would delete it
 });
 
-function StringValue({store, name, version, onChange}) {
-  const [from, pager] = usePager();
-  const page = useLoad(async ({signal}) => {
-    const [length, bytes] = await all([['STRLEN', name], ['GETRANGE', name, from, from + PAGE_BYTES - 1]], {store, signal});
+function StringValue({store, name}) {
+  const page = usePages(async (from, {signal}) => {
+    const [length, range] = await all([['STRLEN', name], ['GETRANGE', name, from, from + PAGE_BYTES]], {store, signal});
+    const bytes = beginning(range, PAGE_BYTES);
     const needsMore = from === 0 && length > bytes.length && mayBeEncoded(bytes);
     const start = needsMore ? await call(['GETRANGE', name, 0, WHOLE.bytes + PAGE_BYTES], {store, signal}) : from === 0 ? bytes : '';
-    return {length, bytes, start};
-  }, [from, version]);
+    return {from, length, bytes, start};
+  });
   const edit = old => ask({
     title: 'Edit the value', confirm: 'Save', fields: [{label: 'Value', value: old, isLong: true}],
     action: async value => {
       const [document] = await pipeline([['CACHE.GET', name]], {store});
       await change(TYPES.string.replace(name, old, value, orElse(document, null)?.[1]), store);
-      onChange();
     },
   });
-  return html`<${Loaded} from=${page} needs="+strlen +getrange">${({length, bytes, start}) => html`
+  return html`<${Loaded} from=${page} needs="+strlen +getrange">${({from, length, bytes, start}) => html`
     <${Content} bytes=${start} length=${length} page=${bytes} tools=${length === bytes.length && html`<button onClick=${() => edit(bytes)}>Edit</button>`}
-      footer=${pager(from + PAGE_BYTES < length ? from + PAGE_BYTES : null, `From byte ${count(from)}. Too large to edit here.`)} />`}
+      footer=${page.pager(from + bytes.length < length ? from + bytes.length : null, `From byte ${count(from)}. Too large to edit here.`)} />`}
   <//>`;
 }
 
@@ -77,28 +76,23 @@ function Collection(props) {
   return html`
     ${noun && html`
       <div class="toolbar query">
-        <input type="search" class="wide" aria-label="Search in this key" placeholder="Search the ${noun}s for a text; * stands for anything"
-          onChange=${({target}) => setFilter(target.value)} onInput=${({target}) => target.value || setFilter('')} />
+        <${SearchField} label="Search in this key" placeholder="Search the ${noun}s for a text; * stands for anything" value=${filter} onChange=${setFilter} />
         ${props.type === 'zset' && html`<${Select} label="Order of the members" value=${order} options=${ORDERS} onChange=${setOrder} />`}
       </div>`}
     <${Rows} key=${`${order} ${filter}`} ...${props} filter=${filter} isAscending=${order === 'lowest'} />`;
 }
 
-function Rows({store, name, type, version, filter, isAscending, onChange}) {
+function Rows({store, name, type, filter, isAscending}) {
   const commands = TYPES[type];
-  const [from, pager] = usePager();
-  const page = useLoad(async ({signal, publish}) => {
+  const page = usePages(async (from, {signal, publish}) => {
     const source = {commands, name, isAscending, store, signal};
     const length = await (type === 'table' ? rowCount(name, {store, signal}) : call([commands.length, name], {store, signal}));
     const found = await (filter ? searchRows(source, from, filter, soFar => publish({length, ...soFar})) : readRows(source, from));
     const [reply] = commands.ttls && found.rows.length ? await pipeline([commands.ttls(name, found.rows)], {store, signal}) : [];
-    const ttls = Array.isArray(reply) ? new Map(found.rows.map((row, at) => [row, reply[at]])) : null; // the user may lack the ACL permission
-    return {length, ttls, ...found};
-  }, [String(from), version]);
-  const run = async (command, check, expected) => {
-    await (check ? changeIf(check, expected, command, store) : change(command, store));
-    onChange();
-  };
+    const expiries = Array.isArray(reply) ? new Map(found.rows.map((row, at) => [row, expiryOf(reply[at])])) : null; // the user may lack the ACL permission
+    return {length, expiries, ...found};
+  });
+  const run = (command, check, expected) => (check ? changeIf(check, expected, command, store) : change(command, store));
   const add = () => ask({
     title: `Add to the ${type}`, confirm: 'Add', fields: commands.fields,
     action: (...values) => run( // a key that has expired must not come back without its TTL
@@ -112,15 +106,17 @@ function Rows({store, name, type, version, filter, isAscending, onChange}) {
     title: `Remove this ${commands.noun}?`, text: html`<code>${row.map(cell => preview(cell, 80)).join(' → ')}</code>`,
     confirm: 'Remove', isDanger: true, action: () => run(commands.remove(name, row), commands.current?.(name, row), row.at(-1)),
   });
-  const expire = row => askTtl(commands.noun, page.data.ttls.get(row), async seconds => {
+  const expire = row => askTtl(commands.noun, page.data.expiries.get(row), async seconds => {
     const [outcome] = await call(commands.expire(name, row, seconds), {store});
-    return outcome === -2 ? Promise.reject(conflict()) : onChange();
+    if (outcome === -2) {
+      throw conflict();
+    }
   });
-  const expiry = {title: 'Expires', kind: 'tight', cell: row => (page.data.ttls.get(row) >= 0 ? `in ${duration(page.data.ttls.get(row))}` : html`<i>–</i>`)};
+  const expiry = {title: 'Expires', kind: 'tight', cell: row => (page.data.expiries.get(row) < Infinity ? html`<${Countdown} to=${page.data.expiries.get(row)} />` : html`<i>–</i>`)};
   const buttons = {
     kind: 'actions tight',
     cell: row => html`
-      ${page.data.ttls && html`<${IconButton} icon="clock" label="Time to live" onClick=${() => expire(row)} />`}
+      ${page.data.expiries && html`<${IconButton} icon="clock" label="Time to live" onClick=${() => expire(row)} />`}
       ${commands.edit && row.at(-1).length <= PAGE_BYTES && html`<${IconButton} icon="edit" label="Edit" onClick=${() => edit(row)} />`}
       <${IconButton} icon="trash" label="Remove" onClick=${() => remove(row)} />`,
   };
@@ -129,7 +125,7 @@ function Rows({store, name, type, version, filter, isAscending, onChange}) {
   const summary = (rows, searched, next) => (filter
     ? `${count(rows.length)} found in ${counted(searched, commands.noun)}${!page.isDone ? ' so far…' : next === null ? '' : '. The next page searches further.'}`
     : `${counted(rows.length, 'row')} on this page`);
-  return html`<${Loaded} from=${page} needs="+@read">${({length, rows, next, searched, ttls, types, columns = commands.columns}) => html`
+  return html`<${Loaded} from=${page} needs="+@read">${({length, rows, next, searched, expiries, types, columns = commands.columns}) => html`
     <div class="toolbar">
       <span class="wide">${commands.noun ? counted(length, commands.noun) : `${counted(length, 'row')} · ${counted(columns.length, 'column')}`}</span>
       ${commands.add
@@ -137,8 +133,8 @@ function Rows({store, name, type, version, filter, isAscending, onChange}) {
         : html`<a class="button" href=${link({view: 'workbench', tab: 'sql', store, table: escaped(name)})}>Query or change with SQL</a>`}
     </div>
     <${Table} rows=${rows} max=${Infinity} empty=${filter ? html`<${Empty} title=${page.isDone ? 'Nothing found' : 'Searching…'} />` : null}
-      columns=${types ? gridColumns(columns, types, rows) : [...columns.map(column), ...(ttls ? [expiry] : []), buttons]} />
-    ${pager(page.isDone ? next : null, summary(rows, searched, next))}`}
+      columns=${types ? gridColumns(columns, types, rows) : [...columns.map(column), ...(expiries ? [expiry] : []), buttons]} />
+    ${page.pager(next, summary(rows, searched, next))}`}
   <//>`;
 }
 
@@ -147,49 +143,42 @@ const StreamValue = props => html`<${ConsumerGroups} ...${props} /><${Collection
 const VIEWERS = {string: StringValue, stream: StreamValue, [JSON_TYPE]: JsonValue, 'TSDB-TYPE': SeriesValue, vectorset: VectorSetValue};
 const viewerOf = type => VIEWERS[type] ?? (type in SKETCHES ? SketchValue : Collection);
 
-export function Value({store, name, onChange}) {
-  const [version, setVersion] = useState(0);
-  const reload = () => setVersion(last => last + 1);
+export function Value({store, name}) {
   const facts = useLoad(async ({signal}) => {
     const [type, ttl, bytes] = await pipeline([['TYPE', name], ['PTTL', name], ['MEMORY', 'USAGE', name]], {store, signal});
     if (type instanceof Failure) {
       throw type;
     }
-    return {type, ttl: orElse(ttl, null), bytes: orElse(bytes, null)};
+    return {type, expiresAt: expiryOf(orElse(ttl, NaN)), bytes: orElse(bytes, null)};
   }, []);
-  const changed = () => {
-    facts.reload();
-    reload();
-  };
-  const expire = () => askTtl('key', facts.data.ttl, seconds => call(seconds ? ['EXPIRE', name, seconds] : ['PERSIST', name], {store}).then(changed));
-  const leaveFor = key => {
-    onChange();
-    go({key});
-  };
+  const expire = () => askTtl('key', facts.data.expiresAt, seconds => call(seconds ? ['EXPIRE', name, seconds] : ['PERSIST', name], {store}));
   const rename = () => ask({
-    title: 'Rename the key', confirm: 'Rename', fields: [{label: 'Name', value: name}],
+    title: 'Rename the key', confirm: 'Rename', fields: [{label: 'Name', value: name, isName: true}],
     action: async other => {
       if (!(await call(['RENAMENX', name, other], {store}))) {
         throw new Failure('ERR A key with this name exists.');
       }
-      leaveFor(escaped(other));
+      go({key: escaped(other)});
     },
   });
   const remove = () => ask({
     title: 'Delete this key?', text: html`<code>${preview(name)}</code>`, confirm: 'Delete', isDanger: true,
-    action: () => call(['UNLINK', name], {store}).then(() => leaveFor(null)),
+    action: () => call(['UNLINK', name], {store}).then(() => go({key: null})),
   });
   const tools = html`
     ${facts.data && facts.data.type !== 'none' && html`
       <button onClick=${expire}>TTL</button><button onClick=${rename}>Rename</button><button onClick=${remove}>Delete</button>`}
-    <${IconButton} icon="reload" label="Read again" onClick=${changed} />`;
+    <${Reload} />`;
   return html`
     <${Card} title=${html`<span class="mono">${preview(name, 1024)}</span>`} tools=${tools}>
-      <${Loaded} from=${facts}>${({type, ttl, bytes}) => type === 'none'
+      <${Loaded} from=${facts}>${({type, expiresAt, bytes}) => type === 'none'
         ? html`<${Empty} title="There is no such key">It may have expired, or been deleted or evicted.<//>`
         : html`
-          <${Facts} facts=${{Type: html`<${Badge} tone="type ${type}">${typeLabel(type)}<//>`, Memory: size(bytes), Expires: ttl === -1 ? 'never' : `in ${duration(ttl)}`}} />
-          <${viewerOf(type)} key=${type} ...${{store, name, type, version}} onChange=${changed} />`}
+          <${Facts} facts=${{
+            Type: html`<${Badge} tone="type ${type}">${typeLabel(type)}<//>`, Memory: size(bytes),
+            Expires: expiresAt === Infinity ? 'never' : html`<${Countdown} to=${expiresAt} onEnd=${facts.reload} />`,
+          }} />
+          <${viewerOf(type)} key=${type} ...${{store, name, type}} />`}
       <//>
     <//>`;
 }

@@ -41,10 +41,10 @@ async function readElements(key, near, options) {
   return found.map(([element, score], at) => ({element, score, vector: details[2 * at] ?? [], attributes: details[2 * at + 1] ?? ''}));
 }
 
-export function VectorSetValue({store, name, version}) {
+export function VectorSetValue({store, name}) {
   const [near, setNear] = useState(null);
-  const info = useLoad(async ({signal}) => toMap((await call(['VINFO', name], {store, signal})) ?? []), [version]);
-  const elements = useLoad(({signal}) => readElements(name, near, {store, signal}), [near, version]);
+  const info = useLoad(async ({signal}) => toMap((await call(['VINFO', name], {store, signal})) ?? []), []);
+  const elements = useLoad(({signal}) => readElements(name, near, {store, signal}), [near]);
   return html`<${Loaded} from=${info} needs="+vinfo">${facts => html`
     <${Facts} facts=${{
       Elements: count(facts.size), 'With attributes': count(facts['attributes-count']), Quantization: facts['quant-type'], 'Links (M)': count(facts['hnsw-m']),

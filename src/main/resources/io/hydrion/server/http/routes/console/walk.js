@@ -1,6 +1,7 @@
 // Adds up the pages of KEYS.TREE.
 import {call, toMap} from './api.js';
 import {pause, useLoad} from './hooks.js';
+import {expiryOf} from './ui.js';
 
 export const SLOTS = 16384;
 export const WALK_NEEDS = '+keys.tree +scan +pttl';
@@ -10,7 +11,7 @@ const FIRST_PAGE_KEYS = 5000; // few, so that something is shown at once
 const compare = (a, b) => (a > b) - (a < b);
 const byName = (a, b) => compare(a.name, b.name);
 const byBytes = (a, b) => b.bytes - a.bytes || byName(a, b);
-const expiry = ({ttl}) => (ttl < 0 ? Infinity : ttl);
+const expiry = ({expiresAt = Infinity}) => expiresAt;
 const ORDERS = {NAME: byName, BYTES: byBytes, TTL: (a, b) => compare(expiry(a), expiry(b)) || byName(a, b)};
 
 function add(total, page, order, limit) {
@@ -19,7 +20,8 @@ function add(total, page, order, limit) {
     const known = prefixes.get(name) ?? {keys: 0, bytes: 0};
     prefixes.set(name, {name, keys: known.keys + keys, bytes: known.bytes + bytes});
   }
-  const leaves = page.leaves.map(([name, type, bytes, ttl, length]) => ({name, type, bytes, ttl, isCut: length > name.length}));
+  const now = Date.now();
+  const leaves = page.leaves.map(([name, type, bytes, ttl, length]) => ({name, type, bytes, expiresAt: expiryOf(ttl, now), isCut: length > name.length}));
   const largest = [...prefixes.values()].sort(order === 'BYTES' ? byBytes : (a, b) => b.keys - a.keys || byName(a, b));
   return {
     keys: total.keys + page.keys,
@@ -32,8 +34,11 @@ function add(total, page, order, limit) {
   };
 }
 
-/** Walks over the keys, and has the sums so far as its data. A change of the version starts it again. */
-export function useWalk({store, prefix = '', delimiter = '', match = '', type = '', order = 'NAME', limit = 100, version}) {
+/** The prefixes and leaves of a walk in one list. By name, prefixes come first, as folders do. */
+export const rowsOf = ({prefixes, leaves}, order) => (order === 'NAME' ? [...prefixes, ...leaves] : [...prefixes, ...leaves].sort(ORDERS[order]));
+
+/** Walks over the keys, and has the sums so far as its data. */
+export function useWalk({store, prefix = '', delimiter = '', match = '', type = '', order = 'NAME', limit = 100}) {
   const options = [
     'PREFIX', prefix, 'DELIMITER', delimiter, 'SORTBY', order, 'LIMIT', limit,
     ...(match ? ['MATCH', match] : []), ...(type ? ['TYPE', type] : []),
@@ -51,5 +56,5 @@ export function useWalk({store, prefix = '', delimiter = '', match = '', type = 
       publish(total);
       await pause(PAUSE_MILLIS, signal);
     }
-  }, [store, options, version]);
+  }, [store, options]);
 }

@@ -13,7 +13,7 @@ export function Workbench({route}) {
   return html`
     <${Page} title="Workbench" about="Run commands and queries as your user." tools=${tools}>
       <${Loaded} from=${stores}>
-        ${() => (tab === 'sql' ? html`<${Sql} key=${route.table} store=${store} table=${route.table} />` : html`<${Commands} store=${store} />`)}
+        ${() => (tab === 'sql' ? html`<${Sql} key=${`${store} ${route.table}`} store=${store} table=${route.table} />` : html`<${Commands} store=${store} />`)}
       <//>
     <//>`;
 }
