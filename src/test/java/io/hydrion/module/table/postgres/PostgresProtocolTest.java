@@ -198,6 +198,8 @@ class PostgresProtocolTest extends PostgresFixture {
     check("SET client_encoding = LATIN1", "E0A000 ZI");
     check("SET ROLE reader", "E0A000 ZI");
     check("SET nothing = 1", "E42704 ZI");
+    check("SHOW TABLES", "E42704 ZI");
+    assertThat(client.lastError).contains("information_schema.tables");
     // A pool of asyncpg resets its connections like this.
     assertThat(client.query("SELECT pg_advisory_unlock_all(); CLOSE ALL; UNLISTEN *; RESET ALL;"))
         .endsWith("<RESET> ZI");
