@@ -39,7 +39,7 @@ class ConsoleToolsTest extends ConsoleFixture {
     browser.sees("Column 'nope' not found");
     browser.has(".editor .cm-keyword", 2);
 
-    browser.type("SQL", "SELECT n / 3e0 AS third FROM t WHERE n = 1" + RUN);
+    browser.type("SQL", "SELECT n / 3::FLOAT8 AS third FROM t WHERE n = 1" + RUN);
     browser.sees("0.3333");
     browser.has(".mistake", 0);
     assertThat(browser.text()).doesNotContain("0.33333");

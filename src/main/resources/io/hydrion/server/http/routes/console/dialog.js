@@ -69,7 +69,7 @@ function BytesField({label, value, placeholder, isLong, isName, isOptional, onCh
   };
   return html`
     <label>${label}
-      <${isLong ? 'textarea' : 'input'} class="mono" name=${label} rows="9" ...${VERBATIM} required=${!isLong && !isOptional}
+      <${isLong ? 'textarea' : 'input'} class="mono" name=${label} rows="9" ...${VERBATIM} required=${!isLong && !isOptional && !placeholder}
         placeholder=${placeholder} value=${text} onInput=${onInput} />
     </label>
     ${(isLong || isName || hasEscapes) && html`
@@ -111,7 +111,7 @@ const fieldOf = ({options, isJson, isLong}) => (options ? ChoiceField : isJson ?
 
 /**
  * A dialog with fields {label, value, placeholder, and options, isJson, isLong or isName}, if any. The action gets their bytes.
- * A field of one line must be filled in, unless it isOptional.
+ * A field of one line must be filled in, unless it isOptional or has a placeholder.
  */
 export function Form({text, fields = [], action, children, ...rest}) {
   const [edits, setEdits] = useState({});

@@ -135,11 +135,11 @@ function create() {
     title: 'New store', confirm: 'Create', text: 'A database with a name and limits of its own. The engines hybrid and disk need a memory limit.',
     fields: [
       {label: 'Name'},
-      {label: 'Memory limit', isOptional: true, placeholder: 'none, or a size such as 200mb'},
+      {label: 'Memory limit', placeholder: 'none, or a size such as 200mb'},
       {label: 'Policy', options: POLICIES},
-      {label: 'Default TTL', isOptional: true, placeholder: 'none, or seconds'},
+      {label: 'Default TTL', placeholder: 'none, or seconds'},
       {label: 'Engine', options: ['memory', 'hybrid', 'disk']},
-      {label: 'Disk limit', isOptional: true, placeholder: 'none, or a size such as 10gb'},
+      {label: 'Disk limit', placeholder: 'none, or a size such as 10gb'},
       {label: 'Compression', options: ['none', 'lz4', 'zstd', 'brotli']},
     ],
     action: async (name, ...values) => {
