@@ -5,11 +5,15 @@ import java.math.BigInteger;
 import java.math.MathContext;
 import java.math.RoundingMode;
 import java.util.function.IntFunction;
+import java.util.function.LongConsumer;
 
 /**
  * The operations on finite NUMERIC values whose results are rounded. Each has the scale that
  * PostgreSQL 15 chooses: enough for about 16 significant digits, and no less than its operands
  * have.
+ *
+ * <p>Before an operation sums a series, it tells its {@code work} the steps that this will take, as
+ * {@link Scratch#spend} counts them.
  */
 public final class NumericMath {
   /** The significant digits that a rounded result is meant to have. */
@@ -20,6 +24,9 @@ public final class NumericMath {
 
   /** The extra digits of intermediate results. */
   private static final int GUARD_DIGITS = 20;
+
+  /** The steps that a series takes, for the square of its precision. */
+  private static final int SERIES_STEPS = 400;
 
   private static final int POW_EXPONENT_MAX = 999_999_999;
   private static final double LN_10 = Math.log(10);
@@ -100,9 +107,10 @@ public final class NumericMath {
     }
   }
 
-  public static BigDecimal exp(BigDecimal x) {
+  public static BigDecimal exp(BigDecimal x, LongConsumer work) {
     double digits = x.doubleValue() / LN_10;
-    return ofMagnitude(digits, scaleFor((int) digits, x.scale()), precision -> exp(x, precision));
+    return ofMagnitude(
+        digits, scaleFor((int) digits, x.scale()), precision -> exp(x, precision, work));
   }
 
   /**
@@ -123,7 +131,8 @@ public final class NumericMath {
   /**
    * Halves the argument until the Taylor series converges quickly, and squares the sum as often.
    */
-  private static BigDecimal exp(BigDecimal x, int precision) {
+  private static BigDecimal exp(BigDecimal x, int precision, LongConsumer work) {
+    work.accept((long) SERIES_STEPS * precision * precision);
     int halvings = Math.max(0, Math.getExponent(x.doubleValue()) + 8);
     MathContext context = new MathContext(precision + halvings);
     BigDecimal small = x.divide(BigDecimal.valueOf(1L << halvings), context);
@@ -143,18 +152,19 @@ public final class NumericMath {
     return term.signum() != 0 && Numerics.wholeDigits(term) > -context.getPrecision();
   }
 
-  public static BigDecimal ln(BigDecimal x) {
+  public static BigDecimal ln(BigDecimal x, LongConsumer work) {
     checkDefined(x.signum() > 0, "LN", x);
     int scale = scaleFor(lnExponent(x), x.scale());
-    return ln(x, scale + GUARD_DIGITS).setScale(scale, RoundingMode.HALF_UP);
+    return ln(x, scale + GUARD_DIGITS, work).setScale(scale, RoundingMode.HALF_UP);
   }
 
   /** Corrects a double's logarithm by the Taylor series of the rest, up to some decimal places. */
-  private static BigDecimal ln(BigDecimal x, int places) {
+  private static BigDecimal ln(BigDecimal x, int places, LongConsumer work) {
     MathContext context = new MathContext(places + GROUP_DIGITS);
     BigDecimal sum = BigDecimal.valueOf(roughLn(x));
     BigDecimal rest =
-        BigDecimal.ONE.subtract(x.multiply(exp(sum.negate(), context.getPrecision())), context);
+        BigDecimal.ONE.subtract(
+            x.multiply(exp(sum.negate(), context.getPrecision(), work)), context);
     BigDecimal power = rest;
     for (int n = 1; isSignificant(power, context); n++) {
       sum = sum.subtract(power.divide(BigDecimal.valueOf(n), context));
@@ -184,17 +194,17 @@ public final class NumericMath {
     return (int) Math.log10(Math.abs(roughLn(x)));
   }
 
-  public static BigDecimal log(BigDecimal base, BigDecimal x) {
+  public static BigDecimal log(BigDecimal base, BigDecimal x, LongConsumer work) {
     checkDefined(base.signum() > 0, "LOG", base);
     checkDefined(x.signum() > 0, "LOG", x);
     checkDivisor(base.subtract(BigDecimal.ONE));
     int digits = lnExponent(x) - lnExponent(base);
     int scale = scaleFor(digits, Math.max(base.scale(), x.scale()));
     int places = scale + Math.max(0, digits) + Math.max(0, -lnExponent(base)) + GUARD_DIGITS;
-    return ln(x, places).divide(ln(base, places), scale, RoundingMode.HALF_UP);
+    return ln(x, places, work).divide(ln(base, places, work), scale, RoundingMode.HALF_UP);
   }
 
-  public static BigDecimal power(BigDecimal base, BigDecimal exponent) {
+  public static BigDecimal power(BigDecimal base, BigDecimal exponent, LongConsumer work) {
     BigInteger whole = exponent.toBigInteger();
     boolean isWhole = new BigDecimal(whole).compareTo(exponent) == 0;
     boolean isInt = isWhole && whole.bitLength() < Integer.SIZE;
@@ -209,7 +219,7 @@ public final class NumericMath {
     BigDecimal roughLn =
         extra < SIGNIFICANT_DIGITS
             ? BigDecimal.valueOf(roughLn(size))
-            : ln(size, extra + GUARD_DIGITS);
+            : ln(size, extra + GUARD_DIGITS, work);
     double digits = roughLn.multiply(exponent).doubleValue() / LN_10;
     int scale =
         isInt
@@ -222,7 +232,7 @@ public final class NumericMath {
             precision ->
                 isInt && Math.abs(whole.longValue()) <= POW_EXPONENT_MAX
                     ? size.pow(whole.intValue(), new MathContext(precision))
-                    : exp(ln(size, precision + extra).multiply(exponent), precision));
+                    : exp(ln(size, precision + extra, work).multiply(exponent), precision, work));
     return base.signum() < 0 && whole.testBit(0) ? result.negate() : result;
   }
 }

@@ -8,15 +8,18 @@ import io.hydrion.module.table.expression.Expression.Call;
 import java.math.BigDecimal;
 import java.math.RoundingMode;
 import java.util.List;
+import java.util.function.LongConsumer;
 
 /** Evaluates the operators and functions of NUMERIC values, a row at a time. */
 final class NumericCall extends Evaluator {
-  /** The steps of work that a series takes for each byte of its result. */
-  private static final int SERIES_STEPS = 1000;
+  /** The steps of work for each byte of a result. */
+  private static final int BYTE_STEPS = 100;
 
   private final Function function;
   private final List<Evaluator> arguments;
-  private final int stepsPerByte;
+
+  /** Whether all arguments are constants, as in a call that was too slow to be folded. */
+  private final boolean isConstant;
 
   NumericCall(Call call) {
     super(call.type());
@@ -25,36 +28,36 @@ final class NumericCall extends Evaluator {
         call.arguments().stream()
             .map(e -> Evaluator.of(Expressions.withoutCastToNumeric(e)))
             .toList();
-    stepsPerByte =
-        switch (function) {
-          case EXP, LN, LOG10, LOG, POWER -> SERIES_STEPS;
-          default -> 1;
-        };
+    isConstant = Rewriter.inputs(call).isEmpty();
   }
 
   @Override
   public Vector evaluate(Batch batch) {
     Vector[] values = evaluateAll(arguments, batch);
     ColumnBuilder to = new ColumnBuilder(type(), batch.scratch().texts());
+    LongConsumer work = batch.scratch()::spend;
+    byte[] result = null;
     for (int row = 0; row < batch.size(); row++) {
       if (isAnyNull(values, row)) {
         to.appendNull();
         continue;
       }
-      Number x = Numerics.get(values[0], row);
-      Number y = values.length == 1 ? x : Numerics.get(values[1], row);
-      byte[] result =
-          Numerics.encode(
-              x instanceof BigDecimal a && y instanceof BigDecimal b
-                  ? compute(a, b)
-                  : notFinite(x, y));
-      batch.scratch().spend((long) stepsPerByte * result.length);
+      if (result == null || !isConstant) {
+        Number x = Numerics.get(values[0], row);
+        Number y = values.length == 1 ? x : Numerics.get(values[1], row);
+        result =
+            Numerics.encode(
+                x instanceof BigDecimal a && y instanceof BigDecimal b
+                    ? compute(a, b, work)
+                    : notFinite(x, y));
+        work.accept((long) BYTE_STEPS * result.length);
+      }
       to.append(result, 0, result.length);
     }
     return to.view();
   }
 
-  private BigDecimal compute(BigDecimal x, BigDecimal y) {
+  private BigDecimal compute(BigDecimal x, BigDecimal y, LongConsumer work) {
     return switch (function) {
       case ADD -> x.add(y);
       case SUBTRACT -> x.subtract(y);
@@ -69,11 +72,11 @@ final class NumericCall extends Evaluator {
       case ROUND, WITH_SCALE -> NumericMath.round(x, y.longValue(), RoundingMode.HALF_UP);
       case TRUNC -> NumericMath.round(x, y.longValue(), RoundingMode.DOWN);
       case SQRT -> NumericMath.sqrt(x);
-      case EXP -> NumericMath.exp(x);
-      case LN -> NumericMath.ln(x);
-      case LOG10 -> NumericMath.log(BigDecimal.TEN, x);
-      case LOG -> NumericMath.log(x, y);
-      case POWER -> NumericMath.power(x, y);
+      case EXP -> NumericMath.exp(x, work);
+      case LN -> NumericMath.ln(x, work);
+      case LOG10 -> NumericMath.log(BigDecimal.TEN, x, work);
+      case LOG -> NumericMath.log(x, y, work);
+      case POWER -> NumericMath.power(x, y, work);
       default -> throw new IllegalArgumentException(function.name());
     };
   }
