@@ -130,6 +130,23 @@ class ViewDialectsTest extends StoreServers {
   }
 
   @Test
+  void viewOfTheSecondDialect_hasQuotientsWithoutTrailingZeros() {
+    storeUnversioned(
+        "v",
+        "SELECT MAX(m) / 4 a, MAX(m) / 40 * 100 || '%' b, POWER(MAX(m), 2)::TEXT c,"
+            + " CONCAT(ROUND(MAX(m) / 4, 3), ' ', MAX(m) * 2, ' ', -(MAX(m) / 1)) d FROM t",
+        "a",
+        "NUMERIC",
+        "b",
+        "TEXT",
+        "c",
+        "TEXT",
+        "d",
+        "TEXT");
+    assertThat(sql("TABLE v")).isEqualTo("[[2.5, 25%, 100, 2.500 20.00 -10]]");
+  }
+
+  @Test
   void sumOfLiveKeysBeyond64Bits_readsThemAgain() {
     script(client, "HSET h:1 n 9223372036854775807; HSET h:2 n 9223372036854775807");
     assertThat(sql("SELECT SUM(n) FROM hashes('h:*')")).isEqualTo("[[18446744073709551614]]");
