@@ -38,3 +38,18 @@ SELECT id, (SELECT sum((SELECT w FROM r WHERE r.k = m.k)) FROM o m WHERE m.id = 
 SELECT id, (SELECT sum((SELECT w FROM r WHERE r.k = m.k)) FROM o m WHERE m.id = o.id) FROM o WHERE id > 1
 SELECT id, (SELECT sum(100 / w) FROM r WHERE r.k = o.k) FROM o
 SELECT id, CASE WHEN k <> 0 THEN (SELECT sum(w / o.k) FROM r) END, k = 0 OR 40 / k IN (SELECT w FROM r) FROM o
+SELECT id, (SELECT w FROM r WHERE r.k = o.k) FROM o ORDER BY id DESC LIMIT 2
+SELECT id, 1 + (SELECT w FROM r WHERE r.k = o.k) FROM o ORDER BY -id LIMIT 2 OFFSET 1
+SELECT id, (SELECT w FROM r WHERE r.k = 8 - 2 * o.id) FROM o LIMIT 1
+SELECT * FROM (SELECT id, (SELECT w FROM r WHERE r.k = o.k) FROM o ORDER BY id DESC LIMIT 3) d WHERE id < 4 ORDER BY id
+SELECT id, (SELECT w FROM r WHERE r.k = o.k + 7) v FROM o ORDER BY v, id DESC LIMIT 2
+SELECT id, (SELECT w FROM r WHERE r.k = o.k) FROM o ORDER BY id LIMIT 1 -- refused
+SELECT id, (SELECT w FROM r WHERE r.k = o.k) FROM o ORDER BY 2 LIMIT 1 -- refused
+
+-- Equal outer values with different scales have different results
+CREATE TABLE n (id INT, x NUMERIC, d DECIMAL(5,2))
+INSERT INTO n VALUES (1, 1.5, 2), (2, 1.50, 2), (3, 1.500, NULL), (4, NULL, NULL)
+SELECT id, (SELECT sum(k * x) FROM o), (SELECT count(*) FROM o WHERE length(x::text) > o.id) FROM n
+SELECT id, v FROM n, LATERAL (SELECT x + k v FROM o WHERE k > 0 ORDER BY k LIMIT 1) l ORDER BY id
+SELECT id, (SELECT (SELECT max(x * w + o.id) FROM r) FROM o WHERE o.id = 1) FROM n
+SELECT id, (SELECT sum(k * c) FROM o) FROM (SELECT id, CASE WHEN id = 1 THEN 2 WHEN id < 4 THEN d END c FROM n) m

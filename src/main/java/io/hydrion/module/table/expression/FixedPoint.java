@@ -12,6 +12,7 @@ import io.hydrion.module.table.expression.Expression.Compare;
 import io.hydrion.module.table.expression.Expression.In;
 import io.hydrion.module.table.expression.Expression.IsNull;
 import io.hydrion.module.table.expression.Expression.Literal;
+import io.hydrion.module.table.expression.Expression.RowCall;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.math.RoundingMode;
@@ -30,6 +31,14 @@ import org.jspecify.annotations.Nullable;
  *     UNION mixes scales, and never exceeds that of the value's type.
  */
 public record FixedPoint(Expression value, Expression scale) {
+  /** Returns the scale of a NUMERIC, or 0 if it is not finite. */
+  public static final RowFunction SCALE =
+      new RowFunction(
+          "SCALE",
+          Type.I64,
+          List.of(Type.NUMERIC),
+          a -> a.numeric(0) instanceof BigDecimal number ? (long) number.scale() : 0L);
+
   /** The maximum size, in nodes, of a scale, which repeats the conditions of each CASE. */
   private static final int SCALE_SIZE_MAX = 500;
 
@@ -95,6 +104,12 @@ public record FixedPoint(Expression value, Expression scale) {
     return all.stream().mapToInt(FixedPoint::digits).max().orElse(0);
   }
 
+  /** Returns the scale, or NULL where the value is NULL. */
+  public Expression scaleOrNull() {
+    Branch isKnown = new Branch(Expressions.not(Expressions.isNull(value)), scale);
+    return Expressions.choose(List.of(isKnown), null);
+  }
+
   public boolean hasOneScale() {
     return scale.equals(Expressions.literal(digits()));
   }
@@ -133,6 +148,10 @@ public record FixedPoint(Expression value, Expression scale) {
         yield from == null || (cast.type().isString() && !from.hasOneScale())
             ? null
             : cast.type().equals(Type.NUMERIC) ? cast.value() : new Cast(from.value, cast.type());
+      }
+      case RowCall call when call.function().equals(SCALE) -> {
+        FixedPoint form = of(call.arguments().getFirst());
+        yield form == null ? null : form.scaleOrNull();
       }
       case Case choice when e.type().equals(Type.NUMERIC) -> asNumeric(choose(choice));
       case Call call when e.type().equals(Type.NUMERIC) -> asNumeric(call(call));

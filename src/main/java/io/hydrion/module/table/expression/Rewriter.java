@@ -24,6 +24,7 @@ import it.unimi.dsi.fastutil.ints.IntArrayList;
 import it.unimi.dsi.fastutil.ints.IntList;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -88,6 +89,18 @@ public final class Rewriter {
           return part;
         });
     return columns;
+  }
+
+  /** Returns whether an expression or any part of it passes a test. */
+  public static boolean contains(Expression e, Predicate<Expression> test) {
+    boolean[] found = {false};
+    rewrite(
+        e,
+        part -> {
+          found[0] |= test.test(part);
+          return part;
+        });
+    return found[0];
   }
 
   /** How many operations, columns and constants an expression has. */

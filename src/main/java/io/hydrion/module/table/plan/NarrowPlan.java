@@ -5,7 +5,6 @@ import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
-import io.hydrion.module.table.expression.Expression.Branch;
 import io.hydrion.module.table.expression.Expression.Call;
 import io.hydrion.module.table.expression.Expression.Cast;
 import io.hydrion.module.table.expression.Expression.Input;
@@ -67,14 +66,7 @@ public record NarrowPlan(Plan plan, List<Expression> columns) {
   }
 
   private static boolean hasNumeric(Expression e) {
-    boolean[] has = {false};
-    Rewriter.rewrite(
-        e,
-        part -> {
-          has[0] |= part.type().isNumeric();
-          return part;
-        });
-    return has[0];
+    return Rewriter.contains(e, part -> part.type().isNumeric());
   }
 
   /** Collects the columns of a projection. */
@@ -366,9 +358,8 @@ public record NarrowPlan(Plan plan, List<Expression> columns) {
       if (x.hasOneScale()) {
         return new FixedPoint(sum).asNumeric();
       }
-      Branch isCounted = new Branch(Expressions.not(Expressions.isNull(x.value())), x.scale());
-      Expression scale = Expressions.choose(List.of(isCounted), null);
-      return new FixedPoint(sum, calls.add(AggregateCall.of(AggregateCall.Kind.MAX, scale)))
+      return new FixedPoint(
+              sum, calls.add(AggregateCall.of(AggregateCall.Kind.MAX, x.scaleOrNull())))
           .asNumeric();
     }
   }

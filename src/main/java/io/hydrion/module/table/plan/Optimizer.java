@@ -5,6 +5,7 @@ import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Compare;
 import io.hydrion.module.table.expression.Expression.Input;
 import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.expression.Function;
 import io.hydrion.module.table.expression.Rewriter;
 import io.hydrion.module.table.plan.Plan.Aggregate;
 import io.hydrion.module.table.plan.Plan.Distinct;
@@ -19,6 +20,7 @@ import io.hydrion.module.table.plan.Plan.Union;
 import io.hydrion.module.table.plan.Plan.Window;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.UnaryOperator;
 
 /**
  * Rewrites a plan into a cheaper equivalent: it folds constants, pushes conditions down, turns
@@ -87,10 +89,30 @@ public final class Optimizer {
           filter(new Plan.RandomColumn(push(random.input(), List.of())), conditions);
       case Plan.Shared shared -> sharing.optimize(shared, conditions);
       case Distinct distinct -> new Distinct(push(distinct.input(), conditions));
-      case Limit limit ->
-          filter(
-              new Limit(push(limit.input(), List.of()), limit.offset(), limit.count()), conditions);
+      case Limit limit -> filter(limit(push(limit.input(), List.of()), limit), conditions);
     };
+  }
+
+  /**
+   * Applies a limit to a plan. A projection that reads a scalar subquery moves above it, so that as
+   * in PostgreSQL, the rows that are dropped cannot fail for having several values.
+   */
+  private static Plan limit(Plan input, Limit limit) {
+    if (!((input instanceof Sort sort ? sort.input() : input) instanceof Project project)
+        || project.expressions().stream().noneMatch(Optimizer::checksSingleRow)) {
+      return new Limit(input, limit.offset(), limit.count());
+    }
+    Plan rows = project.input();
+    if (input instanceof Sort sort) {
+      UnaryOperator<Expression> below = key -> Rewriter.substitute(key, project.expressions());
+      rows = new Sort(rows, sort.keys().stream().map(key -> key.map(below)).toList());
+    }
+    return new Project(limit(rows, limit), project.expressions(), project.names());
+  }
+
+  private static boolean checksSingleRow(Expression e) {
+    return Rewriter.contains(
+        e, part -> part instanceof Expression.Call call && call.function() == Function.SINGLE_ROW);
   }
 
   /**

@@ -87,8 +87,8 @@ final class Decorrelator {
    *
    * @param outerRows includes all rows for which the subquery is evaluated
    */
-  Decorrelator(RelNode outerRows, OuterValues outer) {
-    this.outer = outer;
+  Decorrelator(RelNode outerRows, OuterValues values) {
+    outer = values.withScales(outerRows.getCluster());
     builder = outerRows.getCluster().getRexBuilder();
     for (int i = 0; i < outer.size(); i++) {
       parameters.add(outer.parameter(i));

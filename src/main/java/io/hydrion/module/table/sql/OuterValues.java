@@ -1,10 +1,16 @@
 package io.hydrion.module.table.sql;
 
+import io.hydrion.module.table.data.Type;
 import java.util.ArrayList;
 import java.util.List;
 import org.apache.calcite.plan.RelOptCluster;
 import org.apache.calcite.rex.RexDynamicParam;
 import org.apache.calcite.rex.RexNode;
+import org.apache.calcite.sql.SqlBasicFunction;
+import org.apache.calcite.sql.SqlOperator;
+import org.apache.calcite.sql.type.OperandTypes;
+import org.apache.calcite.sql.type.ReturnTypes;
+import org.apache.calcite.sql.type.SqlTypeUtil;
 
 /**
  * The values that a subquery takes from a row of the query around it. Inside the subquery, each is
@@ -14,6 +20,9 @@ import org.apache.calcite.rex.RexNode;
  * @param arguments the value of each parameter, as an expression over the outer row
  */
 record OuterValues(List<Integer> parameters, List<RexNode> arguments) {
+  private static final SqlOperator SCALE =
+      SqlBasicFunction.create("$SCALE", ReturnTypes.BIGINT_NULLABLE, OperandTypes.NUMERIC);
+
   OuterValues() {
     this(new ArrayList<>(), new ArrayList<>());
   }
@@ -25,6 +34,25 @@ record OuterValues(List<Integer> parameters, List<RexNode> arguments) {
       parameters.add(-1 - cluster.createCorrel().getId());
     }
     return parameter(arguments.indexOf(argument));
+  }
+
+  /**
+   * Returns a copy that also has the scale of each NUMERIC. A subquery may have different results
+   * for 1.5 and 1.50, although they are equal.
+   */
+  OuterValues withScales(RelOptCluster cluster) {
+    OuterValues all = copy();
+    for (RexNode argument : arguments) {
+      if (SqlTypeUtil.isDecimal(argument.getType())
+          && SqlTypes.of(argument.getType()).equals(Type.NUMERIC)) {
+        all.parameter(cluster.getRexBuilder().makeCall(SCALE, argument), cluster);
+      }
+    }
+    return all;
+  }
+
+  OuterValues copy() {
+    return new OuterValues(new ArrayList<>(parameters), new ArrayList<>(arguments));
   }
 
   RexNode parameter(int position) {

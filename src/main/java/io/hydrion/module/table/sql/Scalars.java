@@ -12,6 +12,7 @@ import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Branch;
 import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.expression.FixedPoint;
 import io.hydrion.module.table.expression.Function;
 import io.hydrion.module.table.expression.Rewriter;
 import io.hydrion.module.table.expression.SqlCasts;
@@ -343,6 +344,9 @@ final class Scalars {
     return switch (name) {
       case "$CAST" -> implicitCast(a.getFirst(), typeOf(call.getType()));
       case "$DECODE" -> Expressions.cast(a.getFirst(), Type.TEXT);
+      // In an earlier dialect, what Calcite takes for a NUMERIC may be a double.
+      case "$SCALE" ->
+          a.getFirst().type().isExact() ? FixedPoint.SCALE.call(a) : Expressions.literal(0);
       case "$SINGLE" ->
           Expressions.choose(
               List.of(new Branch(Expressions.call(Function.SINGLE_ROW, a.get(1)), a.get(0))), null);

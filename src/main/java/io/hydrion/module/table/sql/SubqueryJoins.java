@@ -233,8 +233,7 @@ final class SubqueryJoins {
   /** Returns whether a subquery has a row that equals some values except for NULLs. */
   private RexNode mayHaveRow(
       RelNode subquery, List<RexNode> values, OuterValues outer, List<RexNode> guards) {
-    OuterValues all =
-        new OuterValues(new ArrayList<>(outer.parameters()), new ArrayList<>(outer.arguments()));
+    OuterValues all = outer.copy();
     List<RexNode> terms = new ArrayList<>();
     for (RexNode column : columns(subquery)) {
       RexNode value = all.parameter(values.get(terms.size()), subquery.getCluster());
