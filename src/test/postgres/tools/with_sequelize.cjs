@@ -8,7 +8,7 @@ async function main() {
   await db.authenticate();
   const Sale = db.define('sale',
     { n: DataTypes.INTEGER, city: DataTypes.STRING, price: DataTypes.DECIMAL(9, 2), soldAt: DataTypes.DATE }, { timestamps: false });
-  // Tables have no primary keys, and INSERT has no RETURNING.
+  // There are no generated identifiers, and INSERT has no RETURNING.
   Sale.removeAttribute('id');
   await Sale.sync();
   const rows = [

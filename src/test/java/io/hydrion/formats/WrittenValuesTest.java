@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -121,9 +122,21 @@ class WrittenValuesTest {
     Object name = KeptSamples.run(server, "DEL a b\n" + COMMANDS.get(type.moduleName()) + "TYPE a");
     assertThat(name).isEqualTo(type.name());
     FormatVersion format =
-        type.equals(TableValue.TYPE) // has its version in its bytes
-            ? TableLog.FORMAT
+        type.equals(TableValue.TYPE) // has its version in its bytes, the oldest that can hold it
+            ? new FormatVersion(TableLog.FORMAT.name(), 1)
             : new FormatVersion(type.moduleName(), type.version());
     KeptSamples.check(format, KeptSamples.values(server, "a", "b"));
+  }
+
+  @Test
+  void tableWithConstraints_hasTheBytesOfItsVersion() throws IOException {
+    KeptSamples.run(
+        server,
+        """
+        DEL a
+        TABLE.CREATE a SCHEMA 2 i I32 t VARCHAR(2) NULL TRIM t DEFAULT t x PRIMARY p 1 i UNIQUE u 2 t i
+        TABLE.INSERT a ROWS 1 7 y
+        """);
+    KeptSamples.check(TableLog.FORMAT, KeptSamples.values(server, "a"));
   }
 }

@@ -32,6 +32,9 @@ public final class Cursors {
     default boolean isValid() {
       return true;
     }
+
+    /** Called when the server gives up the idle cursor, before its budget is released. */
+    default void closed() {}
   }
 
   /** A cursor, with the budget in which its next read runs. */
@@ -69,12 +72,65 @@ public final class Cursors {
    * @throws io.hydrion.memory.NoMemoryException when work-memory is used up
    */
   public void put(Object scope, long id, Cursor cursor, long timeoutMillis, RunningQuery query) {
-    Budget budget = query.budget();
-    budget.reserve(CURSOR_BYTES);
-    budget.requireReservation();
+    reserve(query.budget());
     query.keep();
     String user = query.session().auth().user();
-    add(new Idle(new Key(scope, id), user, cursor, budget, clock.monotonicMillis(), timeoutMillis));
+    add(
+        new Idle(
+            new Key(scope, id),
+            user,
+            cursor,
+            query.budget(),
+            clock.monotonicMillis(),
+            timeoutMillis));
+  }
+
+  /**
+   * Keeps other state that outlasts a command, such as an SQL transaction. It is thread-safe, and
+   * stays here while commands {@linkplain #use use} it.
+   *
+   * @return false if the scope has this ID already
+   * @throws io.hydrion.memory.NoMemoryException when work-memory is used up
+   */
+  public synchronized boolean keep(
+      Object scope, long id, Cursor cursor, long timeoutMillis, String user, Budget budget) {
+    Key key = new Key(scope, id);
+    if (idle.containsKey(key)) {
+      return false;
+    }
+    reserve(budget);
+    add(new Idle(key, user, cursor, budget, clock.monotonicMillis(), timeoutMillis));
+    return true;
+  }
+
+  /** Returns what a user has left with {@link #keep}, or null. Its idle time starts over. */
+  public synchronized <C extends Cursor> @Nullable C use(
+      Object scope, long id, String user, Class<C> type) {
+    Idle entry = find(scope, id, user);
+    if (entry == null) {
+      return null;
+    }
+    idle.put(
+        entry.key,
+        new Idle(
+            entry.key,
+            user,
+            entry.cursor,
+            entry.budget,
+            clock.monotonicMillis(),
+            entry.timeoutMillis));
+    return type.cast(entry.cursor);
+  }
+
+  private static void reserve(Budget budget) {
+    budget.reserve(CURSOR_BYTES);
+    budget.requireReservation();
+  }
+
+  @GuardedBy("this")
+  private @Nullable Idle find(Object scope, long id, String user) {
+    Idle entry = idle.get(new Key(scope, id));
+    return entry == null || !entry.user.equals(user) || hasTimedOut(entry) ? null : entry;
   }
 
   private synchronized void add(Idle entry) {
@@ -91,8 +147,8 @@ public final class Cursors {
    */
   public synchronized <C extends Cursor> @Nullable Taken<C> take(
       Object scope, long id, String user, Class<C> type) {
-    Idle entry = idle.get(new Key(scope, id));
-    if (entry == null || !entry.user.equals(user) || hasTimedOut(entry)) {
+    Idle entry = find(scope, id, user);
+    if (entry == null) {
       return null;
     }
     remove(entry);
@@ -126,6 +182,7 @@ public final class Cursors {
   @GuardedBy("this")
   private void close(Idle entry) {
     remove(entry);
+    entry.cursor.closed();
     entry.budget.releaseAll();
   }
 

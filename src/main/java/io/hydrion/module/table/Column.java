@@ -1,6 +1,7 @@
 package io.hydrion.module.table;
 
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -14,6 +15,8 @@ import org.jspecify.annotations.Nullable;
  * @param added the first version of the schema that has it
  * @param initial the value for rows that predate the column, as returned by {@code Vector.get}
  * @param retyped the types it had before, the oldest first
+ * @param isTrimmed whether a new value of a TEXT loses its trailing spaces, as in a CHAR(n)
+ * @param defaultValue the value for new rows that lack one, as returned by {@code Vector.get}
  */
 public record Column(
     int id,
@@ -24,7 +27,9 @@ public record Column(
     int maxLength,
     int added,
     @Nullable Object initial,
-    List<Retyped> retyped) {
+    List<Retyped> retyped,
+    boolean isTrimmed,
+    @Nullable Object defaultValue) {
   /**
    * A virtual column that yields the row numbers of any row group. Its name cannot be encoded in
    * UTF-8, so it cannot clash with a real column.
@@ -40,6 +45,41 @@ public record Column(
     retyped = List.copyOf(retyped);
   }
 
+  /** Creates a column that is not trimmed, and has no default. */
+  public Column(
+      int id,
+      String name,
+      Type type,
+      boolean nullable,
+      boolean hasDictionary,
+      int maxLength,
+      int added,
+      @Nullable Object initial,
+      List<Retyped> retyped) {
+    this(id, name, type, nullable, hasDictionary, maxLength, added, initial, retyped, false, null);
+  }
+
+  /** Returns this column with other rules for new values. */
+  public Column with(boolean mayBeNull, boolean trims, @Nullable Object otherwise) {
+    return new Column(
+        id,
+        name,
+        type,
+        mayBeNull,
+        hasDictionary,
+        maxLength,
+        added,
+        initial,
+        retyped,
+        trims,
+        otherwise);
+  }
+
+  /** Returns {@link #defaultValue} as the only value of a vector. */
+  public Vector defaultVector() {
+    return RowGroup.single(type, defaultValue);
+  }
+
   @Override
   public boolean equals(@Nullable Object other) {
     return other instanceof Column c
@@ -51,7 +91,9 @@ public record Column(
         && maxLength == c.maxLength
         && added == c.added
         && Objects.deepEquals(initial, c.initial)
-        && retyped.equals(c.retyped);
+        && retyped.equals(c.retyped)
+        && isTrimmed == c.isTrimmed
+        && Objects.deepEquals(defaultValue, c.defaultValue);
   }
 
   @Override

@@ -4,16 +4,17 @@ import io.hydrion.memory.Heap;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.util.SeededHash;
-import it.unimi.dsi.fastutil.ints.Int2LongMap;
-import it.unimi.dsi.fastutil.ints.Int2LongOpenHashMap;
-import it.unimi.dsi.fastutil.longs.LongArrayList;
+import it.unimi.dsi.fastutil.longs.Long2LongMap;
+import it.unimi.dsi.fastutil.longs.Long2LongOpenHashMap;
 import java.util.Arrays;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds rows by the hash of a column's value. It may return rows that have a different value or
- * were deleted, since callers check the rows anyway. Guarded by its own monitor.
+ * Finds rows by the hash of their values in some columns, none of which is NULL. It may return rows
+ * that have different values or were deleted, since callers check the rows anyway. Guarded by its
+ * own monitor.
  */
 final class HashIndex {
   /*
@@ -71,33 +72,25 @@ final class HashIndex {
       }
     }
 
-    void find(int hash, LongArrayList to) {
+    long find(int hash, LongPredicate isWanted) {
       for (int at = heads[hash & (heads.length - 1)]; at > 0; at = next[at - 1]) {
-        if (hashes[at - 1] == hash) {
-          to.add(rows[at - 1]);
+        if (hashes[at - 1] == hash && isWanted.test(rows[at - 1])) {
+          return rows[at - 1];
         }
       }
+      return -1;
     }
   }
 
   /**
-   * Indexes a range of a column vector's values, assigning consecutive row numbers from {@code
-   * firstRow}.
+   * Indexes a range of rows, given as a vector for each column, and assigns them consecutive
+   * numbers from {@code firstRow}.
    */
-  void add(Vector values, int from, int n, long firstRow) {
-    Int2LongMap ofLongStrings = null; // caches hashes of long strings that many rows share
+  void add(Vector[] values, int from, int n, long firstRow) {
+    Long2LongMap ofLongStrings = new Long2LongOpenHashMap(0);
     for (int i = from; i < from + n; i++) {
-      if (!values.isNull(i)) {
-        long hash;
-        if (values.type().storage() == Type.Storage.BYTES
-            && values.pool().length(values.entry(i)) > SHORT_BYTES_MAX) {
-          ofLongStrings = ofLongStrings == null ? new Int2LongOpenHashMap() : ofLongStrings;
-          hash =
-              ofLongStrings.computeIfAbsent(
-                  values.entry(i), (int entry) -> values.pool().hash(entry, seed));
-        } else {
-          hash = hash(values, i);
-        }
+      if (!hasNull(values, i)) {
+        long hash = hash(values, i, ofLongStrings);
         int at = (int) (hash >>> 58);
         Part part = parts[at];
         if (part == null) {
@@ -109,14 +102,45 @@ final class HashIndex {
     }
   }
 
-  void find(Vector values, LongArrayList to) {
-    for (int i = 0; i < values.size(); i++) {
-      long hash = hash(values, i);
-      Part part = parts[(int) (hash >>> 58)];
-      if (part != null && !values.isNull(i)) {
-        part.find((int) hash, to);
+  /**
+   * Tests the rows that may have the values at a position of the vectors, the newest first. Returns
+   * the first that passes, or -1.
+   */
+  long find(Vector[] values, int position, LongPredicate isWanted) {
+    if (hasNull(values, position)) {
+      return -1;
+    }
+    long hash = hash(values, position, null);
+    Part part = parts[(int) (hash >>> 58)];
+    return part == null ? -1 : part.find((int) hash, isWanted);
+  }
+
+  private static boolean hasNull(Vector[] values, int row) {
+    for (Vector column : values) {
+      if (column.isNull(row)) {
+        return true;
       }
     }
+    return false;
+  }
+
+  /**
+   * @param ofLongStrings caches the hashes of long strings, which many rows may share
+   */
+  private long hash(Vector[] values, int row, @Nullable Long2LongMap ofLongStrings) {
+    long all = 0;
+    for (int i = 0; i < values.length; i++) {
+      Vector column = values[i];
+      long hash =
+          ofLongStrings != null
+                  && column.type().storage() == Type.Storage.BYTES
+                  && column.pool().length(column.entry(row)) > SHORT_BYTES_MAX
+              ? ofLongStrings.computeIfAbsent(
+                  (long) i << 32 | column.entry(row), (long any) -> hash(column, row))
+              : hash(column, row);
+      all = i == 0 ? hash : mix(all) + hash;
+    }
+    return all;
   }
 
   private long hash(Vector values, int row) {

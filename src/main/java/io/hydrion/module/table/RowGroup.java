@@ -52,6 +52,13 @@ public record RowGroup(
     return convert(column, version, segments.get(at).read(from, n, scratch), scratch);
   }
 
+  /** Reads a batch of several columns. */
+  Vector[] read(List<Column> wanted, int from, int n, Scratch scratch) {
+    Vector[] values = new Vector[wanted.size()];
+    Arrays.setAll(values, i -> read(wanted.get(i), from, n, scratch));
+    return values;
+  }
+
   /** Returns all of a column's values, encoded and converted to the current schema. */
   public Segment segment(Column column) {
     if (has(column)) {
@@ -91,7 +98,7 @@ public record RowGroup(
    * Creates a one-element vector. A string is not copied, because a column's default value may be
    * long.
    */
-  private static Vector single(Type type, @Nullable Object value) {
+  static Vector single(Type type, @Nullable Object value) {
     if (value instanceof byte[] string) {
       return Vector.ofStrings(type, 1, StringPool.of(string), null, null);
     }
@@ -136,6 +143,11 @@ public record RowGroup(
     return !retyped.isEmpty() && version < retyped.getLast().until();
   }
 
+  /** The number after that of the last row. */
+  long endRow() {
+    return firstRow + size;
+  }
+
   public boolean isDeleted(int row) {
     return deleted.length > 0 && (deleted[row >>> 6] >>> row & 1) != 0;
   }
@@ -148,7 +160,7 @@ public record RowGroup(
   public int live(int from, int n, int[] to) {
     int found = 0;
     for (int start = 0; start < n; start += 64) {
-      long left = deleted.length == 0 ? -1 : ~deleted[(from + start) >>> 6];
+      long left = liveBits((from + start) >>> 6);
       if (n - start < 64) {
         left &= (1L << (n - start)) - 1;
       }
@@ -157,6 +169,12 @@ public record RowGroup(
       }
     }
     return found;
+  }
+
+  /** Returns a bit for each live one of the 64 rows from {@code 64 * word} on. */
+  long liveBits(int word) {
+    long present = size - 64 * word < 64 ? (1L << size) - 1 : -1;
+    return deleted.length == 0 ? present : present & ~deleted[word];
   }
 
   /** A copy of the group in which only the given rows remain. They must all be live. */

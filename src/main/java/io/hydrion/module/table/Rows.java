@@ -11,11 +11,13 @@ import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.data.Vector;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** Rows to insert, buffered by column. Not thread-safe. */
 public final class Rows {
   private final Schema schema;
+  private final Budget memory;
   private final List<ColumnBuilder> columns = new ArrayList<>();
 
   public Rows(Schema schema) {
@@ -24,6 +26,7 @@ public final class Rows {
 
   public Rows(Schema schema, Budget memory) {
     this.schema = schema;
+    this.memory = memory;
     for (Column column : schema.columns()) {
       columns.add(new ColumnBuilder(column.type(), memory));
     }
@@ -83,10 +86,24 @@ public final class Rows {
     return TableException.invalid("a row has %d values, not %d", columns.size(), values);
   }
 
-  /** Fails if a value is invalid for its column's type, or a column is too short. */
+  /** Appends a column's default value several times. */
+  public void appendDefault(int column, int count) {
+    Object value = schema.columns().get(column).defaultValue();
+    for (int i = 0; i < count; i++) {
+      columns.get(column).appendValue(value);
+    }
+  }
+
+  /**
+   * Removes the trailing spaces in trimmed columns. Fails if a value is invalid for its column's
+   * type, or a column is too short.
+   */
   public void check() {
     for (int i = 0; i < columns.size(); i++) {
       Column column = schema.columns().get(i);
+      if (column.isTrimmed()) {
+        trim(columns.get(i));
+      }
       Vector values = columns.get(i).view();
       if (values.size() != size()) {
         throw TableException.invalid(
@@ -101,6 +118,34 @@ public final class Rows {
       checkRange(column, values);
       checkLength(column, values);
     }
+  }
+
+  private void trim(ColumnBuilder column) {
+    StringPool pool = column.view().pool();
+    if (IntStream.range(0, pool.size()).allMatch(i -> trimmedLength(pool, i) == pool.length(i))) {
+      return;
+    }
+    ColumnBuilder copy = new ColumnBuilder(column.type(), memory);
+    copy.append(column.view());
+    Vector values = copy.view();
+    column.clear();
+    for (int i = 0; i < values.size(); i++) {
+      if (values.isNull(i)) {
+        column.appendNull();
+      } else {
+        column.append(
+            values.pool().bytes(), values.pool().start(i), trimmedLength(values.pool(), i));
+      }
+    }
+    copy.release();
+  }
+
+  private static int trimmedLength(StringPool pool, int entry) {
+    int length = pool.length(entry);
+    while (length > 0 && pool.bytes()[pool.start(entry) + length - 1] == ' ') {
+      length--;
+    }
+    return length;
   }
 
   private static void checkLength(Column column, Vector values) {

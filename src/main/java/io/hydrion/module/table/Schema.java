@@ -1,6 +1,7 @@
 package io.hydrion.module.table;
 
 import io.hydrion.module.table.data.Casts;
+import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -8,6 +9,7 @@ import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param nextId the id of the next column that is added
  */
-public record Schema(int version, int nextId, List<Column> columns) {
+public record Schema(int version, int nextId, List<Column> columns, List<UniqueKey> keys) {
   /** The maximum number of columns in a table. */
   public static final int COLUMNS_MAX = 1024;
 
@@ -29,6 +31,8 @@ public record Schema(int version, int nextId, List<Column> columns) {
 
   public Schema {
     columns = List.copyOf(columns);
+    keys = List.copyOf(keys);
+    checkKeys(columns, keys);
     if (columns.isEmpty() || columns.size() > COLUMNS_MAX) {
       throw TableException.invalid("a table has 1 to %d columns", COLUMNS_MAX);
     }
@@ -45,9 +49,34 @@ public record Schema(int version, int nextId, List<Column> columns) {
     }
   }
 
+  public Schema(int version, int nextId, List<Column> columns) {
+    this(version, nextId, columns, List.of());
+  }
+
+  private static void checkKeys(List<Column> columns, List<UniqueKey> keys) {
+    if (keys.size() > UniqueKey.COUNT_MAX) {
+      throw TableException.invalid("a table has at most %d keys", UniqueKey.COUNT_MAX);
+    }
+    for (int i = 0; i < keys.size(); i++) {
+      UniqueKey key = keys.get(i);
+      for (UniqueKey other : keys.subList(0, i)) {
+        if (key.isPrimary() && other.isPrimary()) {
+          throw SqlState.INVALID_TABLE_DEFINITION.error("a table has only one primary key");
+        } else if (key.name().equals(other.name())) {
+          throw SqlState.DUPLICATE_TABLE.error("there are two constraints '%s'", key.name());
+        }
+      }
+      TableException.checkFormat(
+          columns.stream().filter(column -> key.columns().contains(column.id())).count()
+              == key.columns().size(),
+          "a key has no column");
+    }
+  }
+
   /** Collects the columns of a new table. */
   public static final class Builder {
     private final List<Column> columns = new ArrayList<>();
+    private final List<UniqueKey> keys = new ArrayList<>();
 
     /** Adds a column that may hold NULLs. */
     public Builder nullable(String name, Type type) {
@@ -74,8 +103,47 @@ public record Schema(int version, int nextId, List<Column> columns) {
       return this;
     }
 
+    /** Makes a TEXT column lose the trailing spaces of its values. */
+    public Builder trim(String name) {
+      Column column = column(name);
+      if (!column.type().equals(Type.TEXT)) {
+        throw TableException.invalid("column '%s' is not a TEXT", name);
+      }
+      columns.set(column.id(), column.with(column.nullable(), true, column.defaultValue()));
+      return this;
+    }
+
+    /** Gives a column a default, which a function computes for the column's type. */
+    public Builder setDefault(String name, Function<Type, @Nullable Object> value) {
+      Column column = column(name);
+      columns.set(
+          column.id(),
+          column.with(column.nullable(), column.isTrimmed(), value.apply(column.type())));
+      return this;
+    }
+
+    /** Adds a key. The columns of a primary one become NOT NULL. */
+    public Builder addKey(String name, boolean isPrimary, List<String> names) {
+      List<Integer> ids = new ArrayList<>();
+      for (String each : names) {
+        Column column = column(each);
+        ids.add(column.id());
+        columns.set(
+            column.id(),
+            column.with(
+                column.nullable() && !isPrimary, column.isTrimmed(), column.defaultValue()));
+      }
+      keys.add(new UniqueKey(name, isPrimary, ids));
+      checkKeys(columns, keys);
+      return this;
+    }
+
+    private Column column(String name) {
+      return columns.get(indexOf(columns, name));
+    }
+
     public Schema build() {
-      return new Schema(1, columns.size(), columns);
+      return new Schema(1, columns.size(), columns, keys);
     }
   }
 
@@ -85,6 +153,10 @@ public record Schema(int version, int nextId, List<Column> columns) {
 
   /** The position of a column by case-insensitive name; fails if there is none. */
   public int indexOf(String name) {
+    return indexOf(columns, name);
+  }
+
+  private static int indexOf(List<Column> columns, String name) {
     for (int i = 0; i < columns.size(); i++) {
       if (columns.get(i).name().equalsIgnoreCase(name)) {
         return i;
@@ -97,6 +169,25 @@ public record Schema(int version, int nextId, List<Column> columns) {
     return columns.get(indexOf(name));
   }
 
+  /** Returns the columns with some ids. */
+  public List<Column> columns(List<Integer> ids) {
+    List<Column> found = new ArrayList<>();
+    for (int id : ids) {
+      found.add(
+          columns.stream()
+              .filter(column -> column.id() == id)
+              .findFirst()
+              .orElseThrow(() -> TableException.format("an index has no column")));
+    }
+    return found;
+  }
+
+  /** Whether there is a key, a default or a trimmed column. */
+  public boolean hasConstraints() {
+    return !keys.isEmpty()
+        || columns.stream().anyMatch(column -> column.isTrimmed() || column.defaultValue() != null);
+  }
+
   /** Adds a column. Existing rows get the initial value, which only a nullable column may omit. */
   public Schema add(String name, Type type, boolean nullable, @Nullable Object initial) {
     if (!nullable && initial == null) {
@@ -104,13 +195,18 @@ public record Schema(int version, int nextId, List<Column> columns) {
     }
     List<Column> next = new ArrayList<>(columns);
     next.add(new Column(nextId, name, type, nullable, false, 0, version + 1, initial, List.of()));
-    return new Schema(version + 1, nextId + 1, next);
+    return new Schema(version + 1, nextId + 1, next, keys);
   }
 
+  /** Drops a column, and the keys that it belongs to. */
   public Schema drop(String name) {
     List<Column> next = new ArrayList<>(columns);
-    next.remove(indexOf(name));
-    return new Schema(version + 1, nextId, next);
+    int id = next.remove(indexOf(name)).id();
+    return new Schema(
+        version + 1,
+        nextId,
+        next,
+        keys.stream().filter(key -> !key.columns().contains(id)).toList());
   }
 
   public Schema rename(String name, String to) {
@@ -126,7 +222,9 @@ public record Schema(int version, int nextId, List<Column> columns) {
             c.maxLength(),
             c.added(),
             c.initial(),
-            c.retyped()));
+            c.retyped(),
+            c.isTrimmed(),
+            c.defaultValue()));
   }
 
   public Schema retype(String name, Type type) {
@@ -136,6 +234,11 @@ public record Schema(int version, int nextId, List<Column> columns) {
     }
     if (c.retyped().size() == RETYPED_MAX) {
       throw TableException.invalid("column '%s' has been retyped too often", name);
+    }
+    if (!Casts.isLossless(c.type(), type)
+        && keys.stream().anyMatch(key -> key.columns().contains(c.id()))) {
+      throw TableException.invalid(
+          "column '%s' belongs to a key, so it can only get a wider type", name);
     }
     List<Column.Retyped> before = new ArrayList<>(c.retyped());
     before.add(new Column.Retyped(version + 1, c.type()));
@@ -150,7 +253,9 @@ public record Schema(int version, int nextId, List<Column> columns) {
             0,
             c.added(),
             c.initial(),
-            before));
+            before,
+            false,
+            Casts.cast(c.defaultVector(), type, Casts.OnError.FAIL, new Scratch()).get(0)));
   }
 
   /**
@@ -158,7 +263,8 @@ public record Schema(int version, int nextId, List<Column> columns) {
    * retyping columns.
    */
   void checkFollows(Schema before) {
-    boolean follows = version > before.version && nextId >= before.nextId;
+    boolean follows =
+        version > before.version && nextId >= before.nextId && before.keys.containsAll(keys);
     for (Column column : columns) {
       if (column.id() >= before.nextId) {
         follows &=
@@ -186,6 +292,6 @@ public record Schema(int version, int nextId, List<Column> columns) {
   private Schema replace(Column old, Column by) {
     List<Column> next = new ArrayList<>(columns);
     next.set(columns.indexOf(old), by);
-    return new Schema(version + 1, nextId, next);
+    return new Schema(version + 1, nextId, next, keys);
   }
 }

@@ -14,12 +14,14 @@ import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongPredicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -33,7 +35,14 @@ public final class Table {
    * Versions share their append-only structures: the unencoded tail rows and the indexes. The first
    * Successor of a version appends to them in place, beyond the part that the version sees. Any
    * later Successor, including one after a failure, starts with copies.
+   *
+   * A fork leaves those structures alone. It has the row groups of its origin, and numbers its own
+   * rows from FORK_ROW, so they never collide with those that the origin's successors get. Its
+   * indexes have only its own rows, and a lookup also asks the origin.
    */
+
+  /** The number of the first row that is inserted into a fork. */
+  public static final long FORK_ROW = 1L << 61;
 
   /** Row groups smaller than this are merged. */
   private static final int SMALL = RowGroup.ROWS / 4;
@@ -56,7 +65,12 @@ public final class Table {
   private final List<RowGroup> closed;
   private final Tail tail;
   private final int tailSize;
-  private final Map<Integer, HashIndex> indexes;
+  private final Set<Integer> indexed;
+
+  /** The indexes of the keys and of the {@link #indexed} columns, by the ids of their columns. */
+  private final Map<List<Integer>, HashIndex> indexes;
+
+  private final @Nullable Table origin;
   private final boolean isPinned;
   private final long rows;
   private final long liveRows;
@@ -70,7 +84,9 @@ public final class Table {
     closed = List.copyOf(from.closed);
     tail = from.tail;
     tailSize = tail.size();
+    indexed = from.indexed;
     indexes = Map.copyOf(from.indexes);
+    origin = from.origin;
     isPinned = from.isPinned;
     rows = from.tail.first + tailSize;
     loose = from.loose;
@@ -166,15 +182,15 @@ public final class Table {
     return rows;
   }
 
-  /** The ids of the columns that have an index. */
+  /** The ids of the columns that have an index, apart from those of keys. */
   public Set<Integer> indexed() {
-    return indexes.keySet();
+    return indexed;
   }
 
   /** The names of the columns that have an index. */
   public List<String> indexedColumns() {
     return schema.columns().stream()
-        .filter(column -> indexes.containsKey(column.id()))
+        .filter(column -> indexed.contains(column.id()))
         .map(Column::name)
         .toList();
   }
@@ -225,15 +241,38 @@ public final class Table {
    * false positives. Null if the column has no index.
    */
   public @Nullable TableSnapshot find(Column column, Vector values) {
-    HashIndex index = indexes.get(column.id());
-    if (index == null) {
+    List<Integer> ids = List.of(column.id());
+    if (!indexes.containsKey(ids) || (origin != null && !origin.indexes.containsKey(ids))) {
       return null;
     }
     LongArrayList found = new LongArrayList();
-    synchronized (index) {
-      index.find(values, found);
+    Vector[] wanted = {values};
+    // A key's one row is usually its newest, while the index also has all of the row's old
+    // versions.
+    KeyLookup lookup =
+        schema.keys().stream()
+            .filter(key -> key.columns().equals(ids))
+            .findAny()
+            .map(key -> new KeyLookup(this, key))
+            .orElse(null);
+    for (int i = 0; i < values.size(); i++) {
+      if (lookup == null) {
+        find(ids, wanted, i, row -> !found.add(row));
+      } else {
+        found.add(lookup.find(wanted, i));
+      }
     }
     return snapshot.only(found);
+  }
+
+  /** Calls {@link HashIndex#find} for the index on some columns. */
+  long find(List<Integer> ids, Vector[] values, int position, LongPredicate isWanted) {
+    HashIndex index = Objects.requireNonNull(indexes.get(ids));
+    long row;
+    synchronized (index) {
+      row = index.find(values, position, isWanted);
+    }
+    return row >= 0 || origin == null ? row : origin.find(ids, values, position, isWanted);
   }
 
   /** The memory of the rows and indexes, in bytes. */
@@ -243,6 +282,12 @@ public final class Table {
     for (RowGroup group : snapshot.groups()) {
       bytes += overhead + group.memoryBytes();
     }
+    return bytes + indexBytes();
+  }
+
+  /** The memory of the indexes, in bytes. Those of a fork have only its own rows. */
+  public long indexBytes() {
+    long bytes = 0;
     for (HashIndex index : indexes.values()) {
       bytes += index.memoryBytes();
     }
@@ -291,13 +336,43 @@ public final class Table {
     return new Successor(this);
   }
 
+  /**
+   * Returns a version with the same rows, whose changes do not slow down those of this table. It
+   * cannot be redefined or stored.
+   */
+  public Table fork() {
+    return new Successor(this, new Tail(schema, FORK_ROW)).finish();
+  }
+
+  /** The table of which this is a fork, or null. */
+  public @Nullable Table origin() {
+    return origin;
+  }
+
+  /**
+   * Moves the rows that were inserted into this fork to a fork of another table with the same
+   * schema.
+   *
+   * @param deleted the rows of that table to delete, in ascending order
+   */
+  public Table rebase(Table onto, long[] deleted) {
+    Successor next = next();
+    next.origin = onto;
+    next.closed.removeIf(group -> group.firstRow() < FORK_ROW);
+    next.closed.addAll(0, onto.snapshot.groups());
+    next.delete(deleted, deleted.length);
+    return next.finish();
+  }
+
   /** Builds a version by applying changes to the previous one. Not thread-safe. */
   public static final class Successor {
     private final Scratch scratch = new Scratch();
     private Schema schema;
     private final List<RowGroup> closed;
     private Tail tail;
-    private final Map<Integer, HashIndex> indexes;
+    private Set<Integer> indexed = Set.of();
+    private final Map<List<Integer>, HashIndex> indexes;
+    private @Nullable Table origin;
     private boolean isPinned;
     private long loose;
     private long reserved;
@@ -307,6 +382,18 @@ public final class Table {
       closed = new ArrayList<>();
       tail = new Tail(schema, 0);
       indexes = new HashMap<>();
+      schema.keys().forEach(key -> indexes.put(key.columns(), new HashIndex()));
+    }
+
+    private Successor(Table origin, Tail tail) {
+      this.origin = origin;
+      this.tail = tail;
+      schema = origin.schema;
+      closed = new ArrayList<>(origin.snapshot.groups());
+      indexed = origin.indexed;
+      indexes = new HashMap<>();
+      origin.indexes.keySet().forEach(ids -> indexes.put(ids, new HashIndex()));
+      isPinned = origin.isPinned;
     }
 
     private Successor(Table before) {
@@ -314,19 +401,24 @@ public final class Table {
       closed = new ArrayList<>(before.closed);
       isPinned = before.isPinned;
       loose = before.loose;
+      origin = before.origin;
+      indexed = before.indexed;
+      indexes = new HashMap<>(before.indexes);
       if (!before.continued.getAndSet(true)) {
         tail = before.tail;
-        indexes = new HashMap<>(before.indexes);
         return;
       }
-      indexes = new HashMap<>();
       List<RowGroup> groups = before.snapshot.groups();
       boolean isOpen = groups.size() > closed.size();
       tail =
           isOpen
               ? new Tail(schema, groups.getLast())
               : new Tail(schema, before.tail.first + before.tailSize);
-      before.indexes.keySet().forEach(id -> indexes.put(id, index(id)));
+      // The entries of the other successor are only false positives. A fork is short-lived, and
+      // keeps them.
+      if (origin == null) {
+        indexes.replaceAll((ids, shared) -> index(ids));
+      }
     }
 
     public Schema schema() {
@@ -343,43 +435,39 @@ public final class Table {
      *
      * @throws TableException if the schema cannot be derived from the previous one
      */
-    public void define(Schema next, Set<Integer> indexed) {
+    public void define(Schema next, Set<Integer> indexedIds) {
       if (!next.equals(schema)) {
         next.checkFollows(schema);
         close();
         for (Column column : next.columns()) {
           if (!column.typeIn(schema.version()).equals(column.type())) {
-            indexes.remove(column.id());
+            indexes.keySet().removeIf(ids -> ids.contains(column.id()));
           }
         }
         schema = next;
         tail = new Tail(next, tail.first);
       }
-      indexes.keySet().retainAll(indexed);
-      for (int id : indexed) {
-        if (!indexes.containsKey(id)) {
-          indexes.put(id, index(id));
-        }
-      }
+      indexed = Set.copyOf(indexedIds);
+      Set<List<Integer>> wanted = new HashSet<>();
+      indexed.forEach(id -> wanted.add(List.of(id)));
+      schema.keys().forEach(key -> wanted.add(key.columns()));
+      indexes.keySet().retainAll(wanted);
+      wanted.forEach(ids -> indexes.computeIfAbsent(ids, this::index));
     }
 
     public void pin(boolean pinned) {
       isPinned = pinned;
     }
 
-    private HashIndex index(int id) {
+    private HashIndex index(List<Integer> ids) {
       HashIndex index = new HashIndex();
-      closed.forEach(group -> add(group, 0, id, index));
-      add(tail.view(schema), 0, id, index);
+      closed.forEach(group -> add(group, 0, ids, index));
+      add(tail.view(schema), 0, ids, index);
       return index;
     }
 
-    private void add(RowGroup group, int first, int id, HashIndex index) {
-      Column column =
-          schema.columns().stream()
-              .filter(one -> one.id() == id)
-              .findFirst()
-              .orElseThrow(() -> TableException.format("an index has no column"));
+    private void add(RowGroup group, int first, List<Integer> ids, HashIndex index) {
+      List<Column> columns = schema.columns(ids);
       for (int from = first / Scratch.ROWS * Scratch.ROWS;
           from < group.size();
           from += Scratch.ROWS) {
@@ -387,7 +475,7 @@ public final class Table {
         int n = Math.min(Scratch.ROWS, group.size() - from);
         int skipped = Math.max(0, first - from);
         reserve((long) INDEXED_ROW_BYTES * (n - skipped));
-        Vector values = group.read(column, from, n, scratch);
+        Vector[] values = group.read(columns, from, n, scratch);
         synchronized (index) {
           index.add(values, skipped, n - skipped, group.firstRow() + from + skipped);
         }
@@ -426,7 +514,7 @@ public final class Table {
       }
       if (!indexes.isEmpty()) {
         RowGroup view = tail.view(schema);
-        indexes.forEach((id, index) -> add(view, before, id, index));
+        indexes.forEach((ids, index) -> add(view, before, ids, index));
       }
     }
 
@@ -460,7 +548,7 @@ public final class Table {
       RowGroup group = rows.withFirstRow(tail.first);
       reserve(group.memoryBytes());
       closed.add(group);
-      indexes.forEach((id, index) -> add(group, 0, id, index));
+      indexes.forEach((ids, index) -> add(group, 0, ids, index));
       tail = new Tail(schema, group.firstRow() + group.size());
     }
 
@@ -501,7 +589,7 @@ public final class Table {
     public void delete(long[] rows, int n) {
       int at = 0;
       while (at < n && rows[at] < tail.first) {
-        int place = find(rows[at]);
+        int place = TableSnapshot.find(closed, rows[at]);
         if (place < 0) {
           throw noRow(rows[at]);
         }
@@ -525,7 +613,7 @@ public final class Table {
       }
       if (closed.isEmpty() && tail.gone == tail.size()) {
         close();
-        indexes.replaceAll((id, index) -> new HashIndex());
+        indexes.replaceAll((ids, index) -> new HashIndex());
       }
     }
 
@@ -539,23 +627,6 @@ public final class Table {
         places[i] = (int) (rows[from + i] - first);
       }
       return places;
-    }
-
-    private int find(long row) {
-      int low = 0;
-      int high = closed.size() - 1;
-      while (low <= high) {
-        int middle = (low + high) >>> 1;
-        RowGroup group = closed.get(middle);
-        if (row < group.firstRow()) {
-          high = middle - 1;
-        } else if (row >= group.firstRow() + group.size()) {
-          low = middle + 1;
-        } else {
-          return middle;
-        }
-      }
-      return -1;
     }
 
     public Table finish() {

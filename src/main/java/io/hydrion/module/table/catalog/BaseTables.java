@@ -30,6 +30,7 @@ final class BaseTables {
   private final Budget budget;
   private final Set<Long> usedOids = new HashSet<>();
   private final Supplier<Map<Long, Relation>> relations = CatalogCompiler.once(this::list);
+  private final Supplier<List<Object[]>> indexes = CatalogCompiler.once(this::listIndexes);
 
   BaseTables(CatalogContents contents, Budget budget) {
     this.contents = contents;
@@ -68,6 +69,7 @@ final class BaseTables {
           case "hydrion.columns" ->
               relations.get().entrySet().stream()
                   .flatMap(each -> columns(each.getKey(), each.getValue()));
+          case "hydrion.indexes" -> indexes.get().stream();
           default -> Stream.empty();
         };
     return rows.toList();
@@ -122,7 +124,7 @@ final class BaseTables {
   private Stream<Object[]> columns(long oid, Relation relation) {
     List<Object[]> rows = new ArrayList<>();
     for (Attribute column : relation.columns()) {
-      Long index = column.isIndexed() ? newOid(oid + "." + column.name()) : null;
+
       rows.add(
           row(
               oid,
@@ -131,9 +133,44 @@ final class BaseTables {
               column.type(),
               column.modifier(),
               column.isNullable(),
-              index));
+              column.defaultValue()));
     }
     return rows.stream();
+  }
+
+  private List<Object[]> listIndexes() {
+    List<Object[]> rows = new ArrayList<>();
+    relations
+        .get()
+        .forEach(
+            (oid, table) -> {
+              for (CatalogContents.Key key : table.keys()) {
+                rows.add(
+                    row(
+                        newOid(oid + ":" + key.name()),
+                        key.name(),
+                        oid,
+                        table.name(),
+                        table.rows(),
+                        key.isPrimary() ? "p" : "u",
+                        key.columns().toArray()));
+              }
+              for (int i = 0; i < table.columns().size(); i++) {
+                String column = table.columns().get(i).name();
+                if (table.columns().get(i).isIndexed()) {
+                  rows.add(
+                      row(
+                          newOid(oid + "." + column),
+                          table.name() + "_" + column + "_idx",
+                          oid,
+                          table.name(),
+                          table.rows(),
+                          "i",
+                          new Object[] {i + 1L}));
+                }
+              }
+            });
+    return rows;
   }
 
   private Object[] row(@Nullable Object... values) {

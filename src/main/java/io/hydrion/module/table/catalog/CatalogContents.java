@@ -32,9 +32,26 @@ public record CatalogContents(
       long rows,
       long bytes,
       boolean isWritable,
-      List<Attribute> columns) {}
+      List<Attribute> columns,
+      List<Key> keys) {}
 
-  /** A column, with the object identifier and the modifier of its PostgreSQL type. */
+  /**
+   * A PRIMARY KEY or UNIQUE constraint.
+   *
+   * @param columns the positions of its columns, from 1
+   */
+  public record Key(String name, boolean isPrimary, List<Long> columns) {}
+
+  /**
+   * A column, with the object identifier and the modifier of its PostgreSQL type.
+   *
+   * @param defaultValue in PostgreSQL's text format, or null if there is none
+   */
   public record Attribute(
-      String name, int type, int modifier, boolean isNullable, boolean isIndexed) {}
+      String name,
+      int type,
+      int modifier,
+      boolean isNullable,
+      boolean isIndexed,
+      @Nullable String defaultValue) {}
 }

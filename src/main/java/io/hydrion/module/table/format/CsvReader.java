@@ -373,7 +373,7 @@ final class CsvReader implements TableFile {
           target.read(in);
         }
         for (int column : missing) {
-          rows.column(column).appendNull();
+          rows.appendDefault(column, 1);
         }
         // Charge work for every column, even if the CSV line has fewer fields.
         memory.spend(schema.columns().size());

@@ -42,7 +42,7 @@ final class RowAssembler implements AutoCloseable {
     rows = new Rows(table, this.memory);
   }
 
-  /** The columns of a table that a file lacks, which must be nullable. */
+  /** The columns of a table that a file lacks, which must be nullable or have a default. */
   static int[] missing(Schema table, List<String> names) {
     BitSet missing = new BitSet();
     missing.set(0, table.columns().size());
@@ -50,7 +50,7 @@ final class RowAssembler implements AutoCloseable {
     int[] columns = missing.stream().toArray();
     for (int i : columns) {
       Column column = table.columns().get(i);
-      if (!column.nullable()) {
+      if (!column.nullable() && column.defaultValue() == null) {
         throw SqlState.NOT_NULL_VIOLATION.error(
             "column '%s' can't be NULL, and the file lacks it", column.name());
       }
@@ -66,7 +66,7 @@ final class RowAssembler implements AutoCloseable {
         read(i, readers.get(i), start, n);
       }
       for (int column : missing) {
-        ArrowBatch.NULLS.read(start, n, rows.column(column));
+        rows.appendDefault(column, n);
       }
       start += n;
       rowsRead += n;

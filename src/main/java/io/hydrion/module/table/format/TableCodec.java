@@ -6,6 +6,7 @@ import io.hydrion.module.table.Column;
 import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
+import io.hydrion.module.table.UniqueKey;
 import io.hydrion.module.table.data.Casts;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Scratch;
@@ -44,6 +45,11 @@ public final class TableCodec {
   /** The maximum length of the values follows the flags. */
   private static final int LIMITED = 4;
 
+  private static final int TRIMMED = 8;
+
+  /** The default value is the last field of the column. */
+  private static final int HAS_DEFAULT = 16;
+
   private TableCodec() {}
 
   private static void write(String text, ByteWriter out) throws IOException {
@@ -69,7 +75,9 @@ public final class TableCodec {
       out.write(
           (column.nullable() ? NULLABLE : 0)
               | (column.hasDictionary() ? DICTIONARY : 0)
-              | (column.maxLength() > 0 ? LIMITED : 0));
+              | (column.maxLength() > 0 ? LIMITED : 0)
+              | (column.isTrimmed() ? TRIMMED : 0)
+              | (column.defaultValue() != null ? HAS_DEFAULT : 0));
       if (column.maxLength() > 0) {
         out.write(column.maxLength());
       }
@@ -82,6 +90,24 @@ public final class TableCodec {
       ColumnBuilder initial = new ColumnBuilder(column.typeIn(column.added()), Budget.NONE);
       initial.appendValue(column.initial());
       SegmentCodec.write(new OpenSegment(initial.view(), 0), out);
+      if (column.defaultValue() != null) {
+        SegmentCodec.write(new OpenSegment(column.defaultVector(), 0), out);
+      }
+    }
+    if (TableLog.versionOf(schema) > 1) {
+      writeKeys(schema.keys(), out);
+    }
+  }
+
+  private static void writeKeys(List<UniqueKey> keys, ByteWriter out) throws IOException {
+    out.write(keys.size());
+    for (UniqueKey key : keys) {
+      write(key.name(), out);
+      out.write(key.isPrimary() ? 1 : 0);
+      out.write(key.columns().size());
+      for (int id : key.columns()) {
+        out.write(id);
+      }
     }
   }
 
@@ -225,7 +251,7 @@ public final class TableCodec {
     return Type.of(in.readInt(), in.readInt(), in.readInt());
   }
 
-  static Schema readSchema(ByteReader in) throws IOException {
+  static Schema readSchema(int format, ByteReader in) throws IOException {
     int version = in.readInt(1, Integer.MAX_VALUE);
     int nextId = in.readInt(0, Integer.MAX_VALUE);
     List<Column> columns = new ArrayList<>();
@@ -238,13 +264,27 @@ public final class TableCodec {
       }
       columns.add(readColumn(id, version, in));
     }
-    return new Schema(version, nextId, columns);
+    return new Schema(version, nextId, columns, format > 1 ? readKeys(in) : List.of());
+  }
+
+  private static List<UniqueKey> readKeys(ByteReader in) throws IOException {
+    List<UniqueKey> keys = new ArrayList<>();
+    for (int i = in.readInt(0, UniqueKey.COUNT_MAX); i > 0; i--) {
+      String name = readText(in);
+      boolean isPrimary = in.readInt(0, 1) == 1;
+      List<Integer> ids = new ArrayList<>();
+      for (int j = in.readInt(1, UniqueKey.COUNT_MAX); j > 0; j--) {
+        ids.add(in.readInt());
+      }
+      keys.add(new UniqueKey(name, isPrimary, ids));
+    }
+    return keys;
   }
 
   private static Column readColumn(int id, int version, ByteReader in) throws IOException {
     String name = readText(in);
     Type type = readType(in);
-    int flags = in.readInt(0, NULLABLE | DICTIONARY | LIMITED);
+    int flags = in.readInt(0, NULLABLE | DICTIONARY | LIMITED | TRIMMED | HAS_DEFAULT);
     boolean nullable = (flags & NULLABLE) != 0;
     boolean hasDictionary = (flags & DICTIONARY) != 0;
     int maxLength = (flags & LIMITED) == 0 ? 0 : in.readInt(1, Integer.MAX_VALUE);
@@ -263,8 +303,21 @@ public final class TableCodec {
     Column column =
         new Column(id, name, type, nullable, hasDictionary, maxLength, added, null, retyped);
     Segment initial = SegmentCodec.read(column.typeIn(added), 1, in);
+    boolean isTrimmed = (flags & TRIMMED) != 0;
+    TableException.checkFormat(!isTrimmed || type.equals(Type.TEXT), "only a TEXT can be trimmed");
+    Object defaultValue = (flags & HAS_DEFAULT) == 0 ? null : SegmentCodec.read(type, 1, in).get(0);
     return new Column(
-        id, name, type, nullable, hasDictionary, maxLength, added, initial.get(0), retyped);
+        id,
+        name,
+        type,
+        nullable,
+        hasDictionary,
+        maxLength,
+        added,
+        initial.get(0),
+        retyped,
+        isTrimmed,
+        defaultValue);
   }
 
   private static RowGroup readGroup(Schema schema, ByteReader in) throws IOException {

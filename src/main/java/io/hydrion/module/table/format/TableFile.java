@@ -17,7 +17,7 @@ public interface TableFile {
 
   /**
    * Reads all rows for a table. Columns are found by their names and converted; those that the file
-   * lacks are NULL.
+   * lacks get their default.
    *
    * @param to receives up to a row group at a time, which is valid only during the call
    */

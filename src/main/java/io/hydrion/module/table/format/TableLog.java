@@ -52,7 +52,7 @@ public final class TableLog {
    */
 
   /** The format of a definition, and of the whole table that {@link TableCodec} writes after it. */
-  public static final FormatVersion FORMAT = new FormatVersion("table", 1);
+  public static final FormatVersion FORMAT = new FormatVersion("table", 2);
 
   /** The format of a part that deletes and inserts rows. Its version stays below 256. */
   public static final FormatVersion ROWS_FORMAT = new FormatVersion("table rows", 1);
@@ -61,8 +61,6 @@ public final class TableLog {
 
   private static final int MAGIC = 0x4c_59_48;
   private static final int MAGIC_BITS = 24;
-
-  static final int DEFINITION = (FORMAT.current() << MAGIC_BITS) | MAGIC;
 
   private static final int BUFFER = 1024;
 
@@ -96,6 +94,14 @@ public final class TableLog {
     public Definition pinned(boolean pinned) {
       return new Definition(schema, indexed, pinned);
     }
+  }
+
+  /**
+   * Returns the oldest version of {@link #FORMAT} that can hold a schema. That one is written, so
+   * that replicas of earlier builds get the tables that they can have.
+   */
+  public static int versionOf(Schema schema) {
+    return schema.hasConstraints() ? 2 : 1;
   }
 
   // ---- writing
@@ -150,7 +156,7 @@ public final class TableLog {
   public static byte[] definition(Definition definition) {
     return part(
         out -> {
-          out.write(DEFINITION);
+          out.write(versionOf(definition.schema) << MAGIC_BITS | MAGIC);
           TableCodec.write(definition.schema, out);
           out.write(definition.indexed.size());
           for (int id : new TreeSet<>(definition.indexed)) {
@@ -186,6 +192,48 @@ public final class TableLog {
             writeGroup(rows, from, out);
           }
         });
+  }
+
+  /**
+   * Encodes a change record that deletes rows, and inserts the live rows of another table with the
+   * same schema.
+   *
+   * @param deleted the row numbers, in ascending order
+   */
+  public static byte[] change(long[] deleted, TableSnapshot inserted, Budget memory) {
+    return part(
+        out -> {
+          out.write(ROWS);
+          writeRanges(deleted, out);
+          out.write(inserted.groups().size());
+          for (RowGroup group : inserted.groups()) {
+            memory.check();
+            memory.reserve(2 * group.memoryBytes()); // for the record, and its decoded form
+            writeGroup(group, inserted.schema(), memory.child(), out);
+          }
+        });
+  }
+
+  private static void writeGroup(RowGroup group, Schema schema, Budget memory, ByteWriter out)
+      throws IOException {
+    if (group.live() < group.size()) {
+      writeGroup(liveRows(group, schema, memory), 0, out);
+      memory.releaseAll();
+      return;
+    }
+    out.write(group.size());
+    for (Column column : schema.columns()) {
+      SegmentCodec.write(group.segment(column), out);
+    }
+  }
+
+  private static Rows liveRows(RowGroup group, Schema schema, Budget memory) {
+    Rows rows = new Rows(schema, memory);
+    Scratch scratch = new Scratch();
+    for (int from = 0; from < group.size(); from += Scratch.ROWS) {
+      copy(group, from, 0, rows, scratch);
+    }
+    return rows;
   }
 
   private static void writeGroup(Rows rows, int from, ByteWriter out) throws IOException {
@@ -352,17 +400,12 @@ public final class TableLog {
    * group can be freed.
    */
   public static byte[] relocation(RowGroup group, Schema schema, Budget memory) {
-    Rows rows = new Rows(schema, memory);
-    Scratch scratch = new Scratch();
-    for (int from = 0; from < group.size(); from += Scratch.ROWS) {
-      copy(group, from, 0, rows, scratch);
-    }
     return change(
         IntStream.range(0, group.size())
             .filter(row -> !group.isDeleted(row))
             .mapToLong(row -> group.firstRow() + row)
             .toArray(),
-        rows);
+        liveRows(group, schema, memory));
   }
 
   // ---- reading
@@ -370,7 +413,7 @@ public final class TableLog {
   /** Reads the first word of a part, and refuses a version that only a later build knows. */
   private static int readKind(ByteReader in) throws IOException {
     int kind = in.readInt();
-    if ((kind & ((1 << MAGIC_BITS) - 1)) == MAGIC) {
+    if (isDefinition(kind)) {
       FORMAT.check(kind >>> MAGIC_BITS);
     } else if ((kind >>> Byte.SIZE) == 0) {
       ROWS_FORMAT.check(kind);
@@ -378,8 +421,12 @@ public final class TableLog {
     return kind;
   }
 
-  static Definition readDefinition(ByteReader in) throws IOException {
-    Schema schema = TableCodec.readSchema(in);
+  private static boolean isDefinition(int kind) {
+    return (kind & ((1 << MAGIC_BITS) - 1)) == MAGIC && kind != MAGIC;
+  }
+
+  private static Definition readDefinition(int kind, ByteReader in) throws IOException {
+    Schema schema = TableCodec.readSchema(kind >>> MAGIC_BITS, in);
     Set<Integer> indexed = new HashSet<>();
     for (int i = in.readInt(0, schema.columns().size()); i > 0; i--) {
       int id = in.readInt();
@@ -398,7 +445,11 @@ public final class TableLog {
    * @param change applies the change, or throws a {@link TableException} if it is invalid for the
    *     table
    */
-  public record Part(byte[] bytes, boolean onlyInserts, Consumer<Successor> change) {}
+  public record Part(byte[] bytes, boolean onlyInserts, Consumer<Successor> change) {
+    public boolean isDefinition() {
+      return TableLog.isDefinition(ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN).getInt());
+    }
+  }
 
   /**
    * Decodes a change record for a table with this schema and at most this many rows.
@@ -409,8 +460,8 @@ public final class TableLog {
     ByteReader in = new ByteReader(new ByteArrayInputStream(bytes));
     try {
       int kind = readKind(in);
-      if (kind == DEFINITION) {
-        Definition definition = readDefinition(in);
+      if (isDefinition(kind)) {
+        Definition definition = readDefinition(kind, in);
         return new Part(bytes, false, table -> define(table, definition));
       }
       TableException.checkFormat(kind == ROWS, "a part is unknown");
@@ -473,8 +524,9 @@ public final class TableLog {
    * Reads a table definition record, and returns a builder for an empty table with that definition.
    */
   static Successor begin(ByteReader in) throws IOException {
-    TableException.checkFormat(readKind(in) == DEFINITION, "its columns are not defined");
-    Definition definition = readDefinition(in);
+    int kind = readKind(in);
+    TableException.checkFormat(isDefinition(kind), "its columns are not defined");
+    Definition definition = readDefinition(kind, in);
     Successor table = Table.empty(definition.schema).next();
     define(table, definition);
     return table;

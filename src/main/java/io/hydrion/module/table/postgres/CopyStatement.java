@@ -64,10 +64,8 @@ final class CopyStatement {
         return copyOut(query);
       }
       CopyFormat format = CopyFormat.parse(in);
-      return (Long)
-          requireNonNull(
-              session.transaction.change(
-                  false, () -> copyIn(table.name(), session.executor.describe(query), format)));
+      session.transaction.checkWritable();
+      return (Long) requireNonNull(copyIn(table.name(), session.executor.describe(query), format));
     }
   }
 
@@ -175,12 +173,23 @@ final class CopyStatement {
     }
     respond('G', columns, format);
     channel.flush();
-    RespWriter command =
-        receive(
-            key,
-            format.isBinary()
-                ? new BinaryCopyDecoder(columns)
-                : new TextCopyDecoder(format, columns, session.settings.times()));
+    CopyDecoder decoder =
+        format.isBinary()
+            ? new BinaryCopyDecoder(columns)
+            : new TextCopyDecoder(format, columns, session.settings.times());
+    receive(decoder);
+    return session.transaction.change(List.of(key), false, () -> load(key, decoder, format));
+  }
+
+  private @Nullable Object load(String key, CopyDecoder decoder, CopyFormat format) {
+    List<Object> transaction = session.transaction.options();
+    RespWriter command = new RespWriter();
+    command.array(LOAD_OPTIONS.size() + transaction.size() + 3L);
+    command.bulk("TABLE.LOAD");
+    command.bulk(Bytes.utf8(key));
+    LOAD_OPTIONS.forEach(command::bulk);
+    transaction.forEach(word -> command.bulk(word.toString()));
+    decoder.finish(command);
     reserve(command.bytes().length);
     try {
       return session.executor.call(command, true);
@@ -195,8 +204,8 @@ final class CopyStatement {
     }
   }
 
-  /** Reads messages up to CopyDone, and returns the command that loads their rows. */
-  private RespWriter receive(String key, CopyDecoder decoder) {
+  /** Reads messages up to CopyDone. */
+  private void receive(CopyDecoder decoder) {
     while (receiveNext(decoder)) {
       session.executor.checkCancelled();
       if (decoder.length() > channel.bytesMax()) {
@@ -209,13 +218,6 @@ final class CopyStatement {
         reserve(decoder.memory() + memory.bytes() / 8);
       }
     }
-    RespWriter command = new RespWriter();
-    command.array(LOAD_OPTIONS.size() + 3L);
-    command.bulk("TABLE.LOAD");
-    command.bulk(Bytes.utf8(key));
-    LOAD_OPTIONS.forEach(command::bulk);
-    decoder.finish(command);
-    return command;
   }
 
   private boolean receiveNext(CopyDecoder decoder) {

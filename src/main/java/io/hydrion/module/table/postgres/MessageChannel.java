@@ -24,6 +24,9 @@ final class MessageChannel {
   private ByteBuf buffer = Unpooled.buffer();
   private boolean hasEnded;
 
+  /** The next message, if {@link #isSyncNext} has read it. */
+  private @Nullable FrontendMessage next;
+
   /** The offset of the current message's length field. */
   private int start;
 
@@ -39,10 +42,19 @@ final class MessageChannel {
         Math.min(settings.get(PROTO_MAX_BULK_LEN), settings.get(CLIENT_QUERY_BUFFER_LIMIT)));
   }
 
+  /** Waits for the next message, and leaves it to be read. */
+  boolean isSyncNext() {
+    FrontendMessage message = read();
+    next = message;
+    return message != null && message.type() == 'S';
+  }
+
   /** Waits for the next message. Returns null if the connection must end. */
   @Nullable FrontendMessage read() {
-    if (hasEnded) {
-      return null;
+    FrontendMessage known = next;
+    next = null;
+    if (known != null || hasEnded) {
+      return known;
     }
     try {
       FrontendMessage message = FrontendMessage.readNext(client, bytesMax());
@@ -122,11 +134,9 @@ final class MessageChannel {
     end();
   }
 
-  void error(PostgresException error, @Nullable String detail) {
+  void error(PostgresException error) {
     report('E', "ERROR", error.state(), error.getMessage());
-    if (detail != null) {
-      int8('D').string(detail);
-    }
+
     if (error.getMessage().equals(PreparedSql.CHANGED_RESULT)) {
       int8('R').string("RevalidateCachedQuery"); // by this name, drivers know to prepare again
     }

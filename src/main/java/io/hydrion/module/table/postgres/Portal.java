@@ -27,6 +27,9 @@ final class Portal {
 
   boolean isDescribed;
 
+  /** The number of portals that the session had created before this one. */
+  long number;
+
   Portal(PreparedSql statement, List<BoundValue> values, String formats) {
     statement.checkParameterCount(values.size());
     this.statement = statement;

@@ -31,6 +31,10 @@ final class PostgresSession implements AutoCloseable {
   final TransactionBlock transaction;
   private final Map<String, PreparedSql> statements = new HashMap<>();
   private final Map<String, Portal> portals = new HashMap<>();
+  private long portalsCreated;
+
+  /** The number of portals that had been created when the transaction began. */
+  private long portalsCommitted;
 
   PostgresSession(
       BlockingConnection client,
@@ -41,7 +45,7 @@ final class PostgresSession implements AutoCloseable {
     this.channel = channel;
     this.executor = executor;
     this.settings = settings;
-    transaction = new TransactionBlock(client, executor, settings);
+    transaction = executor.transaction;
   }
 
   /** Runs a portal's statement, unless it has run already. */
@@ -58,16 +62,57 @@ final class PostgresSession implements AutoCloseable {
     portal.tag =
         switch (statement.kind) {
           case SESSION -> new SessionStatement(this, portal).run();
-          case CHANGE ->
-              statement.tag(
-                  transaction.change(
-                      statement.verb.equals("CREATE"),
-                      () -> executor.change(statement, portal.values)));
+          case CHANGE -> statement.tag(executor.change(statement, portal.values));
           case QUERY, CATALOG -> {
             portal.rows = executor.query(statement, portal.values, portal.formats);
             yield "SELECT";
           }
         };
+  }
+
+  // ---- transactions, which also end their portals
+
+  void commit() {
+    closePortals(false);
+    try {
+      transaction.commit();
+    } catch (PostgresException e) {
+      closePortalsFrom(portalsCommitted);
+      throw e;
+    } finally {
+      portalsCommitted = portalsCreated;
+    }
+  }
+
+  void rollback() {
+    closePortalsFrom(portalsCommitted);
+    portalsCommitted = portalsCreated;
+    transaction.rollback();
+  }
+
+  /** Handles an error, which rolls back an implicit transaction. */
+  void fail() {
+    if (transaction.isOpen()) {
+      transaction.fail();
+    } else {
+      rollback();
+    }
+  }
+
+  void savepoint(String name) {
+    transaction.savepoint(name, portalsCreated);
+  }
+
+  void rollbackTo(String name) {
+    closePortalsFrom(transaction.rollbackTo(name));
+  }
+
+  private void closePortalsFrom(long number) {
+    for (String name : List.copyOf(portals.keySet())) {
+      if (portal(name).number >= number) {
+        closePortal(name);
+      }
+    }
   }
 
   // ---- prepared statements
@@ -116,6 +161,7 @@ final class PostgresSession implements AutoCloseable {
           LIMIT_EXCEEDED, "a session has at most " + PORTALS_MAX + " open cursors");
     }
     client.reserve(entryBytes(name) + portal.bytes());
+    portal.number = portalsCreated++;
     portals.put(name, portal);
   }
 
@@ -147,9 +193,10 @@ final class PostgresSession implements AutoCloseable {
     return ENTRY_BYTES + 2L * name.length();
   }
 
-  /** Frees the results that the client has not read. */
+  /** Frees the results that the client has not read, and the changes that it has not committed. */
   @Override
   public void close() {
     closePortals(true);
+    transaction.rollback();
   }
 }

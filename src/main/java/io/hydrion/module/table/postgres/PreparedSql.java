@@ -171,15 +171,20 @@ final class PreparedSql {
       case "INSERT" -> "INSERT 0 " + reply;
       case "UPDATE", "DELETE" -> verb + " " + reply;
       case "TRUNCATE" -> "TRUNCATE TABLE";
-      default -> {
-        SqlLexer lexer = new SqlLexer(text);
-        lexer.next();
-        lexer.accept("or", "replace");
-        yield reply instanceof Long
-            ? "SELECT " + reply
-            : verb + " " + Bytes.upper(lexer.next().text());
-      }
+      default -> reply instanceof Long ? "SELECT " + reply : verb + " " + object();
     };
+  }
+
+  boolean changesView() {
+    return (verb.equals("CREATE") || verb.equals("DROP")) && object().equals("VIEW");
+  }
+
+  /** Returns the word for what a CREATE or DROP is about, in upper case. */
+  private String object() {
+    SqlLexer lexer = new SqlLexer(text);
+    lexer.next();
+    lexer.accept("or", "replace");
+    return Bytes.upper(lexer.next().text());
   }
 
   long bytes() {

@@ -52,12 +52,8 @@ final class QueryProtocol {
         serve(message);
       }
     } catch (RuntimeException e) {
-      channel.error(
-          PostgresException.of(e),
-          session.transaction.hasChanges()
-              ? "Each statement commits alone, so no change has been undone."
-              : null);
-      session.transaction.fail();
+      channel.error(PostgresException.of(e));
+      session.fail();
       isSkipping = true;
     }
     if (endsQuery) {
@@ -67,6 +63,7 @@ final class QueryProtocol {
   }
 
   private void serve(FrontendMessage message) {
+    session.transaction.setIsLast(channel::isSyncNext);
     switch (message.type()) {
       case 'Q' -> query(message);
       case 'P' -> parse(message);
@@ -84,11 +81,10 @@ final class QueryProtocol {
   private void ready() {
     TransactionBlock transaction = session.transaction;
     if (!transaction.isOpen()) {
-      session.closePortals(false);
       try {
-        transaction.end();
+        session.commit();
       } catch (PostgresException e) {
-        channel.error(e, null);
+        channel.error(e);
       }
     }
     session.settings.report(channel);
@@ -101,8 +97,10 @@ final class QueryProtocol {
   private void query(FrontendMessage message) {
     List<String> statements = message.statements();
     message.end();
-    for (String text : statements) {
-      Portal portal = new Portal(new PreparedSql(text), List.of(), "t");
+    for (int i = 0; i < statements.size(); i++) {
+      boolean isLast = i == statements.size() - 1;
+      session.transaction.setIsLast(() -> isLast);
+      Portal portal = new Portal(new PreparedSql(statements.get(i)), List.of(), "t");
       session.addPortal("", portal);
       if (portal.statement.returnsRows()) {
         describePortal(portal);

@@ -6,6 +6,8 @@ import static io.hydrion.module.table.postgres.PostgresException.UNKNOWN_SETTING
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.execution.session.Session;
+import io.hydrion.module.table.UniqueKey;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TimeSettings;
 import io.hydrion.module.table.data.TimeZones;
 import io.hydrion.module.table.sql.text.SourceText;
@@ -31,6 +33,9 @@ final class SessionSettings {
   private static final String DATE_STYLE = "DateStyle";
   private static final String TIME_ZONE = "TimeZone";
   private static final String DEFAULT_READ_ONLY = "default_" + READ_ONLY_MODE;
+  private static final String DEFAULT_ISOLATION = "default_" + ISOLATION;
+  private static final String READ_COMMITTED = "read committed";
+  private static final String LEVELS = "read (un)?committed|repeatable read|serializable";
   private static final int VALUE_LENGTH_MAX = 256;
   private static final String ON = "on|true|yes|1";
   private static final String BOOLEAN = ON + "|off|false|no|0";
@@ -54,7 +59,7 @@ final class SessionSettings {
           fixed("client_encoding", "UTF8", "'?(utf[-_]?8|unicode|sql_ascii)'?"),
           variable("client_min_messages", "notice", "debug[1-5]?|log|warning|error"),
           variable(DATE_STYLE, "ISO, MDY", "iso|(iso, ?)?(mdy|dmy|ymd)|(mdy|dmy|ymd), ?iso"),
-          fixed("default_" + ISOLATION, "read committed", "read uncommitted"),
+          variable(DEFAULT_ISOLATION, READ_COMMITTED, LEVELS),
           variable(DEFAULT_READ_ONLY, "off", BOOLEAN),
           variable("extra_float_digits", "1", "[123]"),
           fixed("idle_in_transaction_session_timeout", "0"),
@@ -65,7 +70,7 @@ final class SessionSettings {
           fixed("lc_collate", "C"),
           fixed("lock_timeout", "0"),
           fixed("max_identifier_length", Integer.toString(SourceText.NAME_BYTES_MAX)),
-          fixed("max_index_keys", "1"),
+          fixed("max_index_keys", Integer.toString(UniqueKey.COUNT_MAX)),
           variable("search_path", "public", "(.*[ ,\"])?public([ ,\"].*)?"),
           fixed("server_encoding", "UTF8"),
           fixed("server_version", "15.0"),
@@ -73,7 +78,7 @@ final class SessionSettings {
           fixed("standard_conforming_strings", "on", ON),
           variable("statement_timeout", "30s", DURATION.pattern()),
           variable(TIME_ZONE, "UTC", ".*"),
-          fixed(ISOLATION, "read committed", "read uncommitted"),
+          variable(ISOLATION, READ_COMMITTED, LEVELS),
           variable(READ_ONLY_MODE, "off", BOOLEAN));
 
   /** The settings whose values the client is told without asking. */
@@ -102,6 +107,12 @@ final class SessionSettings {
   private Map<String, String> atStartup = Map.of();
   private Assigned assigned = new Assigned(Map.of(), Map.of());
   private String database = "";
+
+  /** The values at the start of the transaction. */
+  private Assigned committed = assigned;
+
+  /** The isolation level, once the transaction has run a statement. */
+  private @Nullable String isolation;
 
   SessionSettings(Session session, BooleanSupplier isReplica) {
     this.session = session;
@@ -135,6 +146,7 @@ final class SessionSettings {
     database = databaseName;
     parameters.forEach((name, value) -> set(name, value, false));
     atStartup = assigned.session;
+    committed = assigned;
     session.labels().setLibraryName("postgres");
   }
 
@@ -156,6 +168,12 @@ final class SessionSettings {
       return;
     } else if (setting.accepted.equals(BOOLEAN)) {
       next = Bytes.lower(next).matches(ON) ? "on" : "off";
+    } else if (setting.accepted.equals(LEVELS)) {
+      next = Bytes.lower(next);
+      if (setting.name.equals(ISOLATION) && isolation != null && !isolation.equals(next)) {
+        throw SqlState.ACTIVE_SQL_TRANSACTION.error(
+            "SET TRANSACTION ISOLATION LEVEL must be called before any query");
+      }
     } else if (setting.name.equals(TIME_ZONE)) {
       next = TimeZones.settingName(next);
     } else if (setting.name.equals(DATE_STYLE)) {
@@ -164,7 +182,9 @@ final class SessionSettings {
     }
     assigned = new Assigned(new HashMap<>(assigned.session), new HashMap<>(assigned.local));
     assigned.local.remove(setting.name);
-    (isLocal || setting.name.equals(READ_ONLY_MODE) ? assigned.local : assigned.session)
+    (isLocal || setting.name.equals(READ_ONLY_MODE) || setting.name.equals(ISOLATION)
+            ? assigned.local
+            : assigned.session)
         .put(setting.name, next);
   }
 
@@ -172,6 +192,11 @@ final class SessionSettings {
     return switch (name) {
       case "in_hot_standby" -> isReplica.getAsBoolean() ? "on" : "off";
       case "session_authorization" -> new String(Bytes.of(session.auth().user()), UTF_8);
+      case ISOLATION ->
+          isolation != null
+              ? isolation
+              : assigned.local.getOrDefault(
+                  name, committed.session.getOrDefault(DEFAULT_ISOLATION, READ_COMMITTED));
       case READ_ONLY_MODE ->
           isReplica.getAsBoolean()
               ? "on"
@@ -236,8 +261,16 @@ final class SessionSettings {
     assigned = saved;
   }
 
-  void endTransaction() {
-    assigned = new Assigned(assigned.session, Map.of());
+  /** Returns the isolation level, which cannot change any more in this transaction. */
+  String fixIsolation() {
+    isolation = get(ISOLATION);
+    return isolation;
+  }
+
+  void endTransaction(boolean commits) {
+    assigned = new Assigned((commits ? assigned : committed).session, Map.of());
+    committed = assigned;
+    isolation = null;
   }
 
   void resetAll() {

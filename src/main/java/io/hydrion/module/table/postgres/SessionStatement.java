@@ -107,8 +107,7 @@ final class SessionStatement {
     if (transaction.hasFailed()) {
       return rollback();
     }
-    session.closePortals(false);
-    transaction.end();
+    session.commit();
     return "COMMIT";
   }
 
@@ -116,17 +115,16 @@ final class SessionStatement {
     skipAny("work", "transaction");
     if (in.accept("to")) {
       in.accept("savepoint");
-      transaction.rollbackTo(lastName());
+      session.rollbackTo(lastName());
     } else {
       expectEnd();
-      session.closePortals(false);
-      transaction.rollback();
+      session.rollback();
     }
     return "ROLLBACK";
   }
 
   private String savepoint() {
-    transaction.savepoint(lastName());
+    session.savepoint(lastName());
     return "SAVEPOINT";
   }
 

@@ -41,6 +41,7 @@ final class SqlExecutor {
   /** The most memory that a byte of TABLE.CATALOG's reply takes once it is parsed into objects. */
   private static final int PARSED_BYTES = 16;
 
+  final TransactionBlock transaction;
   private final PostgresPort port;
   private final BlockingConnection client;
   private final SessionSettings settings;
@@ -50,6 +51,10 @@ final class SqlExecutor {
     this.port = port;
     this.client = client;
     this.settings = settings;
+    PrivateChanges changes =
+        new PrivateChanges(
+            this, client, port.context.environment().random(), port.settings().isSharded());
+    transaction = new TransactionBlock(client, this, settings, changes);
   }
 
   // ---- cancellation
@@ -86,6 +91,11 @@ final class SqlExecutor {
     return call(encode(arguments), false);
   }
 
+  /** Like {@link #call(List)}, for a command that changes data. */
+  void change(List<?> arguments) {
+    call(encode(arguments), true);
+  }
+
   /** Runs a command, and returns its reply, in which strings are {@link ByteBuffer}s. */
   @Nullable Object call(RespWriter request, boolean isChange) {
     return parse(send(request, isChange), isChange);
@@ -115,13 +125,14 @@ final class SqlExecutor {
   }
 
   private List<String> keys(PreparedSql statement) {
-    if (port.context.environment().settings().isReplicationGroup()
-        && !port.context.replication().servesAsPrimary()
+    // A replica may not know a new view yet, and a witness knows none. So they ask the primary.
+    boolean isBehind =
+        port.settings().isReplicationGroup() && !port.context.replication().servesAsPrimary();
+    if ((isBehind || transaction.hasChangedViews())
         && statement.text.length() <= SourceText.LENGTH_MAX) {
-      // Ask the primary: a replica may not know a new view yet, and a witness knows none.
-      return list(call(List.of("TABLE.KEYS", statement.text))).stream()
-          .map(SqlExecutor::text)
-          .toList();
+      List<Object> command = new ArrayList<>(List.of("TABLE.KEYS", statement.text));
+      command.addAll(transaction.options());
+      return list(call(command)).stream().map(SqlExecutor::text).toList();
     }
     return port.resolver.keys(client.session().database(), statement.text);
   }
@@ -139,6 +150,7 @@ final class SqlExecutor {
         addParameters(values.subList(0, statement.usedParameters), command, memory);
       }
       command.addAll(settings.timeOptions());
+      command.addAll(transaction.options(keys));
       Collections.addAll(command, options);
       Collections.addAll(command, "TIMEOUT", settings.timeoutMillis());
       return call(encode(command), isChange);
@@ -206,7 +218,9 @@ final class SqlExecutor {
 
   /** Runs a change, and returns a number of rows, OK, or null if there was nothing to do. */
   @Nullable Object change(PreparedSql statement, List<BoundValue> values) {
-    return sql(statement, keys(statement), values);
+    transaction.checkWritable();
+    List<String> keys = keys(statement);
+    return transaction.change(keys, statement.changesView(), () -> sql(statement, keys, values));
   }
 
   /** Blocks until the changes that this node has made are durable. */
@@ -224,10 +238,12 @@ final class SqlExecutor {
 
   /** Runs a query. The caller must close the result. */
   RowStream query(PreparedSql statement, List<BoundValue> values, String formats) {
-    if (statement.kind == PreparedSql.Kind.CATALOG) {
+    boolean isCatalog = statement.kind == PreparedSql.Kind.CATALOG;
+    List<String> keys = isCatalog ? List.of() : keys(statement);
+    transaction.beforeQuery(keys);
+    if (isCatalog) {
       return queryCatalog(statement, values, formats);
     }
-    List<String> keys = keys(statement);
     CursorPages cursor = new CursorPages(keys.isEmpty() ? null : keys.getFirst());
     List<?> reply =
         list(
@@ -325,7 +341,9 @@ final class SqlExecutor {
     List<Integer> types = Arrays.stream(statement.parameterTypes).boxed().toList();
     CatalogCall call =
         new CatalogCall(statement.text, types, values, known, settings.timeoutMillis());
-    OwnedBytes reply = send(encode(call.command()), false);
+    List<Object> command = new ArrayList<>(call.command());
+    command.addAll(2, transaction.options());
+    OwnedBytes reply = send(encode(command), false);
     try (BlockingConnection.Scope memory = client.newScope()) {
       memory.add((long) PARSED_BYTES * reply.length());
       return list(parse(reply, false));

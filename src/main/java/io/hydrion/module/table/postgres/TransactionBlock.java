@@ -1,21 +1,21 @@
 package io.hydrion.module.table.postgres;
 
-import static io.hydrion.module.table.postgres.PostgresException.COMPLETION_UNKNOWN;
 import static io.hydrion.module.table.postgres.PostgresException.LIMIT_EXCEEDED;
-import static io.hydrion.module.table.postgres.PostgresException.NOT_SUPPORTED;
 import static io.hydrion.module.table.postgres.PostgresException.NO_TRANSACTION;
 import static io.hydrion.module.table.postgres.PostgresException.READ_ONLY;
 import static io.hydrion.module.table.postgres.PostgresException.UNKNOWN_SAVEPOINT;
 
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.server.BlockingConnection;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is left of a transaction when each statement commits alone: its status, its settings, and
- * the knowledge whether a rollback would have to undo a change. If so, the rollback fails.
+ * A session's transaction: a block from BEGIN on, or else the implicit one of the statements that
+ * are sent together. A change that is alone in its transaction runs as an ordinary command.
  */
 final class TransactionBlock {
   private static final int SAVEPOINTS_MAX = 10_000;
@@ -23,7 +23,16 @@ final class TransactionBlock {
   /** The estimated memory of a savepoint with its settings, without its name. */
   private static final int SAVEPOINT_BYTES = 1024;
 
-  private record Savepoint(String name, long changes, SessionSettings.Assigned settings) {
+  /**
+   * @param earlierStep the highest step below its own that another savepoint has, or 0
+   * @param portals the number of portals that the session had created
+   */
+  private record Savepoint(
+      String name,
+      PrivateChanges.Mark changes,
+      long earlierStep,
+      SessionSettings.Assigned settings,
+      long portals) {
     long bytes() {
       return SAVEPOINT_BYTES + 2L * name.length();
     }
@@ -32,120 +41,196 @@ final class TransactionBlock {
   private final BlockingConnection client;
   private final SqlExecutor executor;
   private final SessionSettings settings;
-
-  /** The savepoints, of which the first stands for BEGIN. Empty outside a block. */
+  private final PrivateChanges changes;
   private final List<Savepoint> savepoints = new ArrayList<>();
-
-  /** The number of statements in this transaction that may have changed data. */
-  private long changes;
-
+  private BooleanSupplier isLast = () -> true;
+  private boolean isOpen;
   private boolean hasFailed;
 
-  TransactionBlock(BlockingConnection client, SqlExecutor executor, SessionSettings settings) {
+  /** Whether a change has been applied, and may not be on the disk yet. */
+  private boolean needsSync;
+
+  TransactionBlock(
+      BlockingConnection client,
+      SqlExecutor executor,
+      SessionSettings settings,
+      PrivateChanges changes) {
     this.client = client;
     this.executor = executor;
     this.settings = settings;
+    this.changes = changes;
   }
 
+  /** Whether a block has begun. */
   boolean isOpen() {
-    return !savepoints.isEmpty();
+    return isOpen;
   }
 
   boolean hasFailed() {
     return hasFailed;
   }
 
-  boolean hasChanges() {
-    return changes > 0;
-  }
-
-  /** Records an error. As in PostgreSQL, an open block then refuses statements until it ends. */
-  void fail() {
-    hasFailed = isOpen();
-  }
+  // ---- statements
 
   /**
-   * Runs a command that changes data, and returns its reply.
-   *
-   * @param creates whether the command has an effect even if it reports no rows
+   * Sets the test whether an implicit transaction ends with the current statement. It may wait for
+   * the client's next message.
    */
-  @Nullable Object change(boolean creates, Supplier<@Nullable Object> command) {
+  void setIsLast(BooleanSupplier test) {
+    isLast = test;
+  }
+
+  private boolean isAlone() {
+    return !isOpen && !changes.isActive() && isLast.getAsBoolean();
+  }
+
+  private boolean needsSnapshot() {
+    return !settings.fixIsolation().startsWith("read ");
+  }
+
+  /** Returns the option with which a command sees the transaction, if it has anything to see. */
+  List<Object> options() {
+    if (!changes.isActive()) {
+      return List.of();
+    }
+    return List.of(TransactionTicket.OPTION, changes.ticket(earlierStep()));
+  }
+
+  /** Like {@link #options()}, for a command with keys. */
+  List<Object> options(List<String> keys) {
+    return changes.reaches(keys) ? options() : List.of();
+  }
+
+  /** Returns the highest step below the current one that a savepoint has, or 0. */
+  private long earlierStep() {
+    if (savepoints.isEmpty()) {
+      return 0;
+    }
+    Savepoint last = savepoints.getLast();
+    return last.changes.step() < changes.mark().step() ? last.changes.step() : last.earlierStep;
+  }
+
+  boolean hasChangedViews() {
+    return changes.hasViews();
+  }
+
+  /** Takes the snapshot before a query, if the isolation level needs one. */
+  void beforeQuery(List<String> keys) {
+    if (needsSnapshot() && !isAlone()) {
+      changes.use(keys, true);
+    }
+  }
+
+  void checkWritable() {
     if (settings.get(SessionSettings.READ_ONLY_MODE).equals("on")) {
       throw new PostgresException(
           READ_ONLY, "cannot change data in a read-only transaction or on a replica");
     }
-    try {
-      Object reply = command.get();
-      // The reply is null if IF EXISTS or IF NOT EXISTS has skipped the statement.
-      changes += reply == null || (!creates && reply.equals(0L)) ? 0 : 1;
-      return reply;
-    } catch (PostgresException e) {
-      changes += e.state().equals(COMPLETION_UNKNOWN) ? 1 : 0;
-      throw e;
-    }
-  }
-
-  void begin() {
-    if (!isOpen()) {
-      add("");
-    }
   }
 
   /**
-   * Ends the block, or the implicit transaction of statements that were sent together, and waits
-   * until its changes are durable. It ends even if this throws.
+   * Runs a command that changes a view or the table at its first key, and returns its reply.
+   *
+   * @param command must have the {@link #options(List)}. Call {@link #checkWritable} first.
    */
-  void end() {
-    boolean hadChanges = hasChanges();
-    truncate(0);
-    settings.endTransaction();
-    changes = 0;
-    hasFailed = false;
-    if (hadChanges) {
+  @Nullable Object change(List<String> keys, boolean isView, Supplier<@Nullable Object> command) {
+    boolean needsSnapshot = needsSnapshot();
+    if (isAlone()) {
+      Object reply = command.get();
+      // The reply is null if IF EXISTS or IF NOT EXISTS has skipped the statement.
+      needsSync |= reply != null;
+      return reply;
+    } else if (isView && changes.isSharded()) {
+      throw SqlState.ACTIVE_SQL_TRANSACTION.error(
+          "the views of a sharded cluster cannot be changed in a transaction: turn on autocommit");
+    }
+    changes.use(keys, needsSnapshot);
+    Object reply = command.get();
+    changes.add(keys, isView);
+    return reply;
+  }
+
+  // ---- the beginning and the end
+
+  /** Begins a block, which includes the earlier statements of an implicit transaction. */
+  void begin() {
+    isOpen = true;
+  }
+
+  /** Records an error in a block. As in PostgreSQL, it then refuses statements until it ends. */
+  void fail() {
+    hasFailed = true;
+  }
+
+  /**
+   * Applies the changes, and waits until they are durable. The transaction ends even if this
+   * throws.
+   */
+  void commit() {
+    boolean isApplied = false;
+    try {
+      needsSync |=
+          changes.isActive() && changes.commit(settings.fixIsolation().equals("serializable"));
+      isApplied = true;
+    } finally {
+      end(isApplied);
+    }
+    if (needsSync) {
+      needsSync = false;
       executor.sync();
     }
   }
 
-  /** Ends the block, even if this throws. */
   void rollback() {
-    boolean hadChanges = hasChanges();
-    if (isOpen()) {
-      settings.restore(savepoints.getFirst().settings);
-    }
-    end();
-    if (hadChanges) {
-      throw cannotRollBack();
-    }
+    end(false);
   }
 
-  void savepoint(String name) {
-    if (!isOpen()) {
-      throw new PostgresException(
-          NO_TRANSACTION, "SAVEPOINT can only be used in transaction blocks");
-    } else if (savepoints.size() > SAVEPOINTS_MAX) {
+  private void end(boolean commits) {
+    truncate(0);
+    settings.endTransaction(commits);
+    isOpen = false;
+    hasFailed = false;
+    changes.end();
+  }
+
+  // ---- savepoints
+
+  /**
+   * @param portals the number of portals that the session has created
+   */
+  void savepoint(String name, long portals) {
+    checkOpen("SAVEPOINT");
+    if (savepoints.size() == SAVEPOINTS_MAX) {
       throw new PostgresException(
           LIMIT_EXCEEDED, "a transaction has at most " + SAVEPOINTS_MAX + " savepoints");
     }
-    add(name);
+    Savepoint savepoint =
+        new Savepoint(name, changes.mark(), earlierStep(), settings.save(), portals);
+    client.reserve(savepoint.bytes());
+    savepoints.add(savepoint);
   }
 
   void release(String name) {
+    checkOpen("RELEASE SAVEPOINT");
     truncate(indexOf(name));
   }
 
-  void rollbackTo(String name) {
+  /** Returns the number of portals that the session had created at the savepoint. */
+  long rollbackTo(String name) {
+    checkOpen("ROLLBACK TO SAVEPOINT");
     truncate(indexOf(name) + 1);
-    if (changes > savepoints.getLast().changes) {
-      throw cannotRollBack();
-    }
-    settings.restore(savepoints.getLast().settings);
+    Savepoint savepoint = savepoints.getLast();
+    settings.restore(savepoint.settings);
+    changes.rollBackTo(savepoint.changes);
     hasFailed = false;
+    return savepoint.portals;
   }
 
-  private void add(String name) {
-    Savepoint savepoint = new Savepoint(name, changes, settings.save());
-    client.reserve(savepoint.bytes());
-    savepoints.add(savepoint);
+  private void checkOpen(String statement) {
+    if (!isOpen) {
+      throw new PostgresException(
+          NO_TRANSACTION, statement + " can only be used in transaction blocks");
+    }
   }
 
   private void truncate(int size) {
@@ -155,18 +240,11 @@ final class TransactionBlock {
   }
 
   private int indexOf(String name) {
-    for (int i = savepoints.size() - 1; i > 0; i--) {
+    for (int i = savepoints.size() - 1; i >= 0; i--) {
       if (savepoints.get(i).name.equals(name)) {
         return i;
       }
     }
     throw new PostgresException(UNKNOWN_SAVEPOINT, "savepoint \"" + name + "\" does not exist");
-  }
-
-  private static PostgresException cannotRollBack() {
-    return new PostgresException(
-        NOT_SUPPORTED,
-        "cannot roll back: each statement commits alone, so the changes of this transaction"
-            + " remain");
   }
 }

@@ -115,7 +115,7 @@ final class CacheTables {
             // later loads need.
             to.integer(0);
           } else {
-            TableChanges.finishLoad(again, to, loaded, old);
+            TableChanges.finishLoad(again, to, tables.stored, loaded, old);
           }
         });
   }

@@ -14,6 +14,7 @@ import io.hydrion.module.table.catalog.CatalogContents.Attribute;
 import io.hydrion.module.table.catalog.CatalogContents.Relation;
 import io.hydrion.module.table.catalog.CatalogQuery;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.postgres.TransactionTicket;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.util.Bytes;
@@ -22,9 +23,11 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.IntPredicate;
+import org.jspecify.annotations.Nullable;
 
 /** TABLE.CATALOG, with which the PostgreSQL port queries the system catalogs. */
 final class CatalogCommand {
@@ -34,11 +37,11 @@ final class CatalogCommand {
   private static final int ARGUMENT_BYTES = 32;
 
   private final ModuleContext context;
-  private final Views views;
+  private final TableService tables;
 
-  CatalogCommand(ModuleContext context) {
+  CatalogCommand(ModuleContext context, TableService tables) {
     this.context = context;
-    views = Views.of(context);
+    this.tables = tables;
     context.data().keyspace().keepDirectoryOf(TableValue.TYPE);
   }
 
@@ -50,8 +53,9 @@ final class CatalogCommand {
             "0.1.0",
             CommandFlags.READONLY | CommandFlags.NOSCRIPT | CommandFlags.NO_MULTI)
         .syntax(
-            "statement [TYPE oid:integer [TYPE oid:integer ...]] [<VALUE value | NULL> [...]]"
-                + " [DESCRIBE] [SET name value [SET name value ...]] [TIMEOUT milliseconds]")
+            "statement [TRANSACTION ticket] [TYPE oid:integer [TYPE oid:integer ...]] [<VALUE value"
+                + " | NULL> [...]] [DESCRIBE] [SET name value [SET name value ...]] [TIMEOUT"
+                + " milliseconds]")
         .complexity("O(N) for most statements, N = columns of all tables")
         .syscmd()
         .summary("An internal command that queries the system catalogs of the PostgreSQL port.")
@@ -61,18 +65,31 @@ final class CatalogCommand {
   private void run(Request request, RespWriter out) {
     Cluster cluster = context.cluster();
     FanOut.Part part = cluster == null ? null : FanOut.part(request, cluster);
-    TableListing listing = new TableListing(request, cluster, part);
     if (part != null) {
+      TransactionTicket ticket = part.argc() > 2 ? TableArguments.ticket(request, 2) : null;
+      TableListing listing =
+          new TableListing(request, cluster, part, ticket, changes(request, ticket).tables());
       reply(
           request,
           out,
           Long.MAX_VALUE,
-          (budget, to) -> TableListing.write(listing.list(budget).values(), to));
+          (budget, to) -> TableListing.write(listing.list(budget).values(), part.argc() > 1, to));
       return;
     }
-    CatalogCall call = CatalogCall.parse(arguments(request).iterator());
+    List<String> arguments = arguments(request);
+    boolean hasTicket = request.argc() > 3 && request.is(2, "transaction");
+    if (hasTicket) {
+      arguments.subList(1, 3).clear();
+    }
+    CatalogCall call = CatalogCall.parse(arguments.iterator());
+    TransactionTicket ticket = hasTicket ? TableArguments.ticket(request, 3) : null;
+    SqlTransaction.Changes changes = changes(request, ticket);
+    TableListing listing = new TableListing(request, cluster, null, ticket, changes.tables());
     String user = new String(Bytes.of(request.session().auth().user()), StandardCharsets.UTF_8);
-    List<View> readable = views.readable(request).stream().filter(view -> !view.isNewer()).toList();
+    List<View> readable =
+        tables.views.readable(request, changes.applyTo(tables.stored.views(request))).stream()
+            .filter(view -> !view.isNewer())
+            .toList();
     Instant now = Instant.ofEpochMilli(request.now());
     List<String> stores = visibleStores(request);
     reply(
@@ -85,6 +102,14 @@ final class CatalogCommand {
                   user, now, stores, call.settings(), () -> relations(listing, readable, budget));
           write(new CatalogQuery(call, contents, budget), to);
         });
+  }
+
+  /** Of the nodes in a sharded cluster, only one has a transaction's changes. */
+  private SqlTransaction.Changes changes(Request request, @Nullable TransactionTicket ticket) {
+    SqlTransaction transaction = ticket == null ? null : tables.transactions.find(request, ticket);
+    return ticket == null || transaction == null
+        ? SqlTransaction.Changes.NONE
+        : transaction.changesAt(ticket.step());
   }
 
   private static List<String> arguments(Request request) {
@@ -113,9 +138,10 @@ final class CatalogCommand {
   private static List<Relation> relations(TableListing listing, List<View> views, Budget budget) {
     Map<String, Relation> relations = listing.list(budget);
     for (View view : views) {
-      List<Attribute> columns = TableListing.attributes(view.schema(), List.of());
+      List<Attribute> columns = TableListing.attributes(view.schema(), Set.of());
       budget.reserve(TableListing.ENTRY_BYTES * (1L + columns.size()));
-      relations.put(view.name(), new Relation(view.name(), view.query(), -1, 0, false, columns));
+      relations.put(
+          view.name(), new Relation(view.name(), view.query(), -1, 0, false, columns, List.of()));
     }
     return List.copyOf(relations.values());
   }

@@ -8,13 +8,14 @@ import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.module.table.sql.text.SqlStatements;
 import io.hydrion.module.table.sql.text.TableName;
 import io.hydrion.security.acl.KeyPermission;
-import io.hydrion.store.catalog.Catalog;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /** Everything that a statement reads, directly or through views. */
 final class Dependencies {
@@ -33,15 +34,15 @@ final class Dependencies {
   /** The keys of those tables that views read. */
   final Set<String> tablesOfViews = new LinkedHashSet<>();
 
-  private final Catalog catalog;
-  private final int database;
   private int length;
 
-  /** Finds the dependencies. It checks no permission, so its errors name nothing. */
-  Dependencies(Catalog catalog, int database, String statement) {
-    this.catalog = catalog;
-    this.database = database;
-    add(statement, false);
+  /**
+   * Finds the dependencies. It checks no permission, so its errors name nothing.
+   *
+   * @param lookUp returns the view with a name, or null
+   */
+  Dependencies(Function<String, @Nullable View> lookUp, String statement) {
+    add(lookUp, statement, false);
   }
 
   /** Returns the tables and views that SQL text names itself. */
@@ -59,7 +60,7 @@ final class Dependencies {
     tablesOfViews.forEach(name -> TableAccess.require(permission, name));
   }
 
-  private void add(String text, boolean isView) {
+  private void add(Function<String, @Nullable View> lookUp, String text, boolean isView) {
     calls.addAll(SourceCall.findAll(text));
     length += isView ? text.length() : 0;
     if (calls.size() > COUNT_MAX || views.size() > COUNT_MAX || length > LENGTH_MAX) {
@@ -69,14 +70,14 @@ final class Dependencies {
           COUNT_MAX, LENGTH_MAX);
     }
     for (String name : names(text)) {
-      View view = View.find(catalog, database, name);
+      View view = lookUp.apply(name);
       if (view == null) {
         tables.add(name);
         if (isView) {
           tablesOfViews.add(name);
         }
       } else if (views.putIfAbsent(name, view) == null) {
-        add(view.query(), true);
+        add(lookUp, view.query(), true);
       }
     }
   }

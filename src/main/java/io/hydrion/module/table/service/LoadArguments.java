@@ -18,14 +18,17 @@ import java.util.Map;
  * redis-cli -x} needs them, and behind it, where a URL's query puts them.
  *
  * @param data the index of the file among the arguments
+ * @param ticket the index of the ticket of a COPY's SQL transaction, or 0
  */
-record LoadArguments(int data, boolean replaces, boolean mustExist, LoadOptions options) {
+record LoadArguments(
+    int data, boolean replaces, boolean mustExist, LoadOptions options, int ticket) {
   private static final int VALUE_LENGTH_MAX = 4 * Schema.NAME_MAX;
 
   static LoadArguments parse(Request request) {
     int data = 0;
     boolean replaces = false;
     boolean mustExist = false;
+    int ticket = 0;
     LoadOptions.Format format = null;
     String delimiter = null;
     String quote = null;
@@ -43,6 +46,9 @@ record LoadArguments(int data, boolean replaces, boolean mustExist, LoadOptions 
       } else if (request.is(word, "xx")) {
         given.add("xx");
         mustExist = true;
+      } else if (request.is(word, "transaction")) {
+        given.add("transaction");
+        ticket = at++;
       } else if (request.is(word, "format")) {
         given.add("format");
         format = format(request, at++);
@@ -82,7 +88,8 @@ record LoadArguments(int data, boolean replaces, boolean mustExist, LoadOptions 
         replaces,
         mustExist,
         new LoadOptions(
-            format, delimiter, quote, hasHeader, skippedLines, nulls, dateFormat, types));
+            format, delimiter, quote, hasHeader, skippedLines, nulls, dateFormat, types),
+        ticket);
   }
 
   private static LoadOptions.Format format(Request request, int at) {

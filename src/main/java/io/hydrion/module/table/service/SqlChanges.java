@@ -1,8 +1,9 @@
 package io.hydrion.module.table.service;
 
 import io.hydrion.execution.Request;
-import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.cpu.Query;
+import io.hydrion.module.table.cpu.TableUpdates;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.format.TableLog;
 import io.hydrion.module.table.gpu.GpuEngine;
@@ -12,7 +13,6 @@ import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.SqlChange;
 import io.hydrion.module.table.sql.text.SqlChange.IfExists;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.store.Entry;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -33,6 +33,7 @@ final class SqlChanges {
   private final String statement;
   private final Parameters parameters;
   private final Query query;
+  private final Workspace workspace;
 
   private SqlChanges(TableService tables, int keys, TableStages options) {
     this.tables = tables;
@@ -41,6 +42,7 @@ final class SqlChanges {
     device = options.device();
     statement = options.changeText();
     query = options.newQuery(tables);
+    workspace = options.workspace(tables);
   }
 
   static void run(TableService tables, TableChanges changes, Request request, RespWriter out) {
@@ -49,16 +51,21 @@ final class SqlChanges {
     SqlChange change = SqlChange.parse(options.changeText(), options.parameters());
     SqlChanges command = new SqlChanges(tables, keys, options);
     command.checkName(request, change.table());
-    TableAccess.refuseView(request, FIRST);
+    command.workspace.refuseView(request, FIRST);
     if (options.describes()) {
       command.describe(request, change);
       return;
     }
     switch (change) {
       case SqlChange.Create create -> command.create(request, out, create);
-      case SqlChange.CreateIndex index -> TableChanges.index(request, out, index.column(), false);
-      case SqlChange.Drop drop -> drop(request, out, drop);
-      case SqlChange.Insert insert -> command.insert(request, insert);
+      case SqlChange.CreateIndex index -> {
+        command.workspace.addIndex(request, FIRST, index.column());
+        out.ok();
+      }
+      case SqlChange.Drop drop -> command.drop(request, out, drop);
+      case SqlChange.Insert insert -> command.insert(request, insert, true);
+      case SqlChange.Update update when command.workspace instanceof PrivateTables ->
+          command.updatePrivately(request, update);
       case SqlChange.Update update ->
           changes.change(
               request,
@@ -92,25 +99,29 @@ final class SqlChanges {
   private SqlRows snapshot(Request request, @Nullable TableValue first) {
     List<Plan.Scan> scans = new ArrayList<>();
     for (int key = first == null ? FIRST + 1 : FIRST; key < FIRST + keys; key++) {
-      if (key > FIRST && TableAccess.isView(request, key)) {
+      if (key > FIRST && workspace.isView(request, key)) {
         continue;
       }
-      TableValue table = key == FIRST && first != null ? first : TableAccess.read(request, key);
+      TableValue table =
+          key == FIRST && first != null ? first : workspace.require(request, key, false);
       scans.add(new Plan.Scan(TableArguments.tableName(request, key), table.version()));
     }
-    SqlScope scope = new SqlScope(tables, request, statement, query);
+    SqlScope scope = new SqlScope(tables, workspace, request, statement, query);
     return new SqlRows(
         scans, scope, parameters, query, plan -> tables.gpu().execute(plan, query, device));
   }
 
-  private static @Nullable TableValue existing(Request request) {
-    Entry entry = request.key(FIRST);
-    return request.db().write(entry) ? TableAccess.table(request, entry) : null;
+  private @Nullable TableValue existing(Request request) {
+    return workspace.lookUp(request, FIRST, true);
+  }
+
+  private TableValue find(Request request) {
+    return workspace.require(request, FIRST, true);
   }
 
   private void describe(Request request, SqlChange change) {
     boolean needsTable = change instanceof SqlChange.Insert || change instanceof SqlChange.Update;
-    SqlRows rows = snapshot(request, needsTable ? TableChanges.find(request) : existing(request));
+    SqlRows rows = snapshot(request, needsTable ? find(request) : existing(request));
     tables.await(
         request,
         query,
@@ -118,29 +129,84 @@ final class SqlChanges {
         (again, to, typed) -> TableReplies.describe(List.of(), typed, to));
   }
 
-  private record Inserted(TableLog.Part part, long rows) {}
-
-  private void insert(Request request, SqlChange.Insert insert) {
-    TableValue table = TableChanges.find(request);
+  /** In an SQL transaction, nobody else changes the table, and the commit finds the conflicts. */
+  private void updatePrivately(Request request, SqlChange.Update update) {
+    record Updated(Workspace.RowChange change, long rows) {}
+    TableValue table = find(request);
     SqlRows rows = snapshot(request, table);
     tables.await(
         request,
         query,
         () -> {
-          Rows added = rows.inserted(insert);
-          return new Inserted(table.decode(TableLog.insertion(added)), added.size());
+          TableUpdates.Change changed = rows.changed(update, table).rows();
+          return new Updated(
+              Workspace.RowChange.of(table, changed, true), changed.deleted().length);
         },
-        (again, to, inserted) -> {
-          TableValue now = TableChanges.find(again);
-          if (rows.hasReadFirst() ? !now.equals(table) : !now.schema().equals(table.schema())) {
-            insert(again, insert);
-            return;
-          }
-          if (inserted.rows > 0) {
-            TableChanges.insert(again, now, inserted.part, inserted.rows);
-          }
-          to.integer(inserted.rows);
+        (again, to, updated) -> {
+          workspace.apply(again, FIRST, table, updated.change);
+          to.integer(updated.rows);
         });
+  }
+
+  /**
+   * @param mayCompact whether to compact the table first if ON CONFLICT updates rows
+   */
+  private void insert(Request request, SqlChange.Insert insert, boolean mayCompact) {
+    TableValue table = find(request);
+    SqlRows rows = snapshot(request, table);
+    tables.await(
+        request,
+        query,
+        () -> {
+          TableUpdates.Change added = rows.inserted(insert);
+          return Workspace.RowChange.of(
+              table, added, rows.hasReadFirst() || insert.onConflict().get() != null);
+        },
+        (again, to, change) -> {
+          TableValue now = find(again);
+          if (mayCompact
+              && workspace instanceof StoredTables
+              && !change.part().onlyInserts()
+              && now.version().isLoose()) {
+            new Compaction(tables, FIRST, query)
+                .run(again, now, (next, out) -> insert(next, insert, false));
+          } else if (tryApply(again, table, now, change, rows.hasReadFirst())) {
+            to.integer(change.inserted());
+          } else {
+            insert(again, insert, mayCompact);
+          }
+        });
+  }
+
+  /**
+   * Applies the rows of an INSERT to the current version of their table. Returns false if they have
+   * to be computed again.
+   *
+   * @param hasQueried whether a query of the statement has read the table, and not only ON CONFLICT
+   */
+  private boolean tryApply(
+      Request request,
+      TableValue before,
+      TableValue now,
+      Workspace.RowChange change,
+      boolean hasQueried) {
+    boolean isSame = now.equals(before);
+    if (hasQueried
+        ? !isSame
+        : change.hasRead()
+            ? !now.hasOnlyGrownSince(before)
+            : !now.schema().equals(before.schema())) {
+      return false;
+    }
+    try {
+      workspace.apply(request, FIRST, now, change);
+      return true;
+    } catch (TableException e) {
+      if (isSame || !change.hasRead() || e.state() != SqlState.UNIQUE_VIOLATION) {
+        throw e;
+      }
+      return false; // ON CONFLICT may apply to a row that has just been inserted
+    }
   }
 
   private void create(Request request, RespWriter out, SqlChange.Create create) {
@@ -151,7 +217,7 @@ final class SqlChanges {
       out.nil();
     } else if (create.source() instanceof SqlChange.Columns columns) {
       Built empty = Built.of(new TableLog.Definition(columns.schema()), List.of(), () -> {});
-      TableChanges.store(request, FIRST, empty, false);
+      workspace.store(request, FIRST, empty, false);
       out.ok();
     } else {
       SqlRows rows = snapshot(request, old);
@@ -162,7 +228,7 @@ final class SqlChanges {
           (again, to, built) -> {
             boolean isSame = Objects.equals(existing(again), old);
             if (isSame || (old != null && !rows.hasReadFirst())) {
-              TableChanges.store(again, FIRST, built, false);
+              workspace.store(again, FIRST, built, false);
               to.integer(built.rows());
             } else {
               create(again, to, create);
@@ -171,10 +237,9 @@ final class SqlChanges {
     }
   }
 
-  private static void drop(Request request, RespWriter out, SqlChange.Drop drop) {
+  private void drop(Request request, RespWriter out, SqlChange.Drop drop) {
     if (existing(request) != null) {
-      request.db().delete(request.writeKey(FIRST), "del");
-      request.propagation().deletionEffect(FIRST, false);
+      workspace.drop(request, FIRST);
       out.ok();
     } else if (drop.mayBeMissing()) {
       out.nil();

@@ -106,8 +106,20 @@ final class SqlRows {
     return run(plan(select, tables), engine);
   }
 
-  /** Computes the rows that an INSERT adds to the table at the command's first key. */
-  Rows inserted(SqlChange.Insert insert) {
+  /** Computes what an INSERT does to the table at the command's first key. */
+  TableUpdates.Change inserted(SqlChange.Insert insert) {
+    Rows rows = proposed(insert);
+    SqlChange.OnConflict onConflict = insert.onConflict().get();
+    if (onConflict == null) {
+      return new TableUpdates.Change(new long[0], rows);
+    } else if (onlyPlans) {
+      rows.clear();
+    }
+    return new Upsert(tables.getFirst().table(), rows, query)
+        .resolve(onConflict, this::changedOnConflict);
+  }
+
+  private Rows proposed(SqlChange.Insert insert) {
     Schema schema = tables.getFirst().schema();
     int[] columns =
         insert.columns().isEmpty()
@@ -116,20 +128,20 @@ final class SqlRows {
     Rows rows = new Rows(schema, query.budget());
     if (insert.source() instanceof SqlChange.Tuples tuples) {
       addTuples(tuples.rows(), columns, rows);
-    } else {
-      Plan plan = plan((Fragment) insert.source(), tables);
+    } else if (insert.source() instanceof Fragment select) {
+      Plan plan = plan(select, tables);
       checkWidth(plan.fields().size(), columns);
       List<Expression> values = new ArrayList<>();
       for (int i = 0; i < columns.length; i++) {
         values.add(cast(plan.column(i), rows.column(columns[i]).type()));
       }
       add(run(project(plan, values), engine), columns, rows);
+    } else {
+      rows.appendDefault(0, 1);
     }
     int size = rows.column(columns[0]).size();
     for (int i = 0; i < schema.columns().size(); i++) {
-      while (rows.column(i).size() < size) {
-        rows.column(i).appendNull();
-      }
+      rows.appendDefault(i, size - rows.column(i).size());
     }
     return rows;
   }
@@ -185,6 +197,8 @@ final class SqlRows {
         var column = rows.column(columns[i]);
         if (tuple.get(i) instanceof Constant constant) {
           column.appendValue(constant.as().apply(column.type()).value());
+        } else if (tuple.get(i) instanceof SqlChange.Default) {
+          rows.appendDefault(columns[i], 1);
         } else {
           column.append(computed.get(next++));
         }
@@ -212,9 +226,25 @@ final class SqlRows {
   }
 
   private TableUpdates.Change changed(SqlChange.Update update) {
+    return changed(
+        update,
+        matches(update, "", List.of(numbered(tables.getFirst().table(), Expressions.TRUE))));
+  }
+
+  /** Computes ON CONFLICT DO UPDATE for pairs of rows that have the same number in two tables. */
+  private TableUpdates.Change changedOnConflict(
+      SqlChange.Update update, Table existing, Table excluded) {
+    Plan.Scan left = numbered(existing, Expressions.TRUE);
+    Plan.Scan right = new Plan.Scan(NUMBERED + "2", excluded, left.schema(), Expressions.TRUE);
+    String join =
+        " JOIN \"%s\" AS excluded ON %s.\"%s\" = excluded.\"%3$s\""
+            .formatted(right.name(), alias(update), NUMBERED);
+    return changed(update, matches(update, join, List.of(left, right)));
+  }
+
+  private TableUpdates.Change changed(SqlChange.Update update, Plan plan) {
     Schema schema = tables.getFirst().schema();
     int width = schema.columns().size();
-    Plan plan = matches(update);
     List<Expression> values = new ArrayList<>();
     if (!update.columns().isEmpty()) {
       values.addAll(plan.columns().subList(0, width));
@@ -225,9 +255,12 @@ final class SqlRows {
       Type type = schema.columns().get(column).type();
       values.set(
           column,
-          update.values().get(i) instanceof Constant constant
-              ? constant.as().apply(type)
-              : cast(plan.column(next++), type));
+          switch (update.values().get(i)) {
+            case Constant constant -> constant.as().apply(type);
+            case Fragment fragment -> cast(plan.column(next++), type);
+            case SqlChange.Default word ->
+                new Expression.Literal(type, schema.columns().get(column).defaultValue());
+          });
     }
     int[] columns = IntStream.range(0, values.size()).toArray();
     values.add(plan.column(width));
@@ -241,25 +274,29 @@ final class SqlRows {
   /**
    * Plans the query for the rows that an UPDATE or DELETE matches. It returns their columns, their
    * row numbers, and the non-constant SET values.
+   *
+   * @param join what follows the table in FROM
+   * @param numbered the tables of FROM
    */
-  private Plan matches(SqlChange.Update update) {
+  private Plan matches(SqlChange.Update update, String join, List<Plan.Scan> numbered) {
     List<Plan.Scan> scans = new ArrayList<>(tables);
-    scans.add(numbered(tables.getFirst().table(), Expressions.TRUE));
+    scans.addAll(numbered);
     List<Fragment> fragments = new ArrayList<>();
     for (Operand value : update.values()) {
       if (value instanceof Fragment fragment) {
         fragments.add(fragment);
       }
     }
-    Fragment select = selectList(fragments.isEmpty() ? "SELECT *" : "SELECT *, ", fragments);
+    String all = "SELECT " + alias(update) + ".*";
+    Fragment select = selectList(fragments.isEmpty() ? all : all + ", ", fragments);
     String text =
-        "%s FROM \"%s\" AS \"%s\" WHERE (%s)"
-            .formatted(
-                select.text(),
-                NUMBERED,
-                update.alias().replace("\"", "\"\""),
-                update.condition().text());
+        "%s FROM \"%s\" AS %s%s WHERE (%s)"
+            .formatted(select.text(), NUMBERED, alias(update), join, update.condition().text());
     return planGenerated(new Fragment(text), scans);
+  }
+
+  private static String alias(SqlChange.Update update) {
+    return '"' + update.alias().replace("\"", "\"\"") + '"';
   }
 
   /** Returns a scan of a table's columns and its row numbers. */

@@ -68,20 +68,26 @@ final class SqlScope {
   private final GpuEngine gpu;
   private final SourceIsolation isolation;
   private final KeyTables keyTables;
+
+  /** Whether the tables are those of an SQL transaction, which must not be looked up again. */
+  private final boolean arePrivate;
+
   private final Map<String, LiveSource> sources = new HashMap<>();
   private final Map<List<?>, LiveTable> liveTables = new HashMap<>();
   private final Map<String, Plan> viewPlans = new HashMap<>();
   private final Set<String> startedViews = new HashSet<>();
 
   /** Checks that the client may read the views, the tables behind them, and the live data. */
-  SqlScope(TableService service, Request request, String statement, Query query) {
+  SqlScope(
+      TableService service, Workspace workspace, Request request, String statement, Query query) {
     gpu = service.gpu();
     this.query = query;
     isolation = service.sources.newIsolation(request);
     keyTables = new KeyTables(request, isolation);
+    arePrivate = workspace instanceof PrivateTables;
     // Only INSERT with VALUES can be longer than a query. Scanning it would stall the event loop.
     String scanned = statement.length() > SourceText.LENGTH_MAX ? "" : statement;
-    dependencies = new Dependencies(request.keyspace().catalog(), request.db().index(), scanned);
+    dependencies = new Dependencies(name -> workspace.view(request, name), scanned);
     dependencies.authorize(request);
     dependencies.calls.forEach(
         call ->
@@ -108,7 +114,9 @@ final class SqlScope {
     if (dependencies.views.isEmpty() && sources.isEmpty()) {
       return Sql.plan(text, tables, parameters, query.now(), query.budget());
     }
-    keyTables.add(tables);
+    if (!arePrivate) {
+      keyTables.add(tables);
+    }
     Set<String> missing = new LinkedHashSet<>(dependencies.tablesOfViews);
     tables.forEach(table -> missing.remove(table.name()));
     if (!missing.isEmpty()) {

@@ -59,21 +59,6 @@ public final class TableAccess {
     Authorization.requireKey(permission, Bytes.utf8(name));
   }
 
-  /** Whether a key argument is the name of a view. */
-  static boolean isView(Request request, int key) {
-    String name = request.utf8(key);
-    return name != null && View.find(request, name) != null;
-  }
-
-  /** Fails if a key that is to be used as a table is the name of a view. */
-  static void refuseView(Request request, int key) {
-    if (isView(request, key)) {
-      throw SqlState.WRONG_OBJECT_TYPE.error(
-          "'%s' is a view: only SELECT, CREATE OR REPLACE VIEW and DROP VIEW work on it",
-          TableArguments.tableName(request, key));
-    }
-  }
-
   /**
    * Returns the error for a key that does not exist. It names the key if the command can have
    * several.
@@ -106,16 +91,6 @@ public final class TableAccess {
     }
     ByteBuffer value = entry.bytes().slice(entry.valueOffset(), entry.valueLength());
     return TableString.matches(value) ? value : null;
-  }
-
-  /** Looks up the table at a key argument for reading. Fails if the key does not exist. */
-  static TableValue read(Request request, int key) {
-    Entry entry = request.key(key);
-    if (!request.db().read(entry)) {
-      refuseView(request, key);
-      throw missing(request, key);
-    }
-    return table(request, entry);
   }
 
   /**

@@ -2,15 +2,18 @@ package io.hydrion.module.table.service;
 
 import io.hydrion.execution.Request;
 import io.hydrion.memory.Budget;
+import io.hydrion.module.table.ConstraintWords;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.ValueText;
+import io.hydrion.module.table.postgres.TransactionTicket;
 import io.hydrion.util.Bytes;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** Reads arguments of TABLE.* commands; all methods throw {@link TableException} for wrong ones. */
@@ -36,6 +39,11 @@ final class TableArguments {
     return text == null ? Character.MIN_LOW_SURROGATE + request.text(key) : text;
   }
 
+  static TransactionTicket ticket(Request request, int i) {
+    return TransactionTicket.parse(
+        i < request.argc() ? request.text(i, TransactionTicket.LENGTH_MAX) : "");
+  }
+
   static long number(Request request, int i, long low, long high) {
     if (i >= request.argc()
         || !request.isLong(i)
@@ -48,7 +56,7 @@ final class TableArguments {
 
   /**
    * Parses a schema from the remaining arguments: the column count, followed by each column's name
-   * and type.
+   * and type, and by the {@link ConstraintWords}.
    */
   static Schema schema(Request request, int from) {
     long columns = number(request, from, 1, Schema.COLUMNS_MAX);
@@ -66,9 +74,12 @@ final class TableArguments {
       schema.add(name, type, nullable, hasDictionary, maxLength);
       at += nullable ? 1 : 0;
     }
-    if (columns > 0 || at < request.argc()) {
+    if (columns > 0) {
       throw TableException.invalid("syntax error: there are not as many columns as announced");
     }
+    request.budget().reserve(at < request.argc() ? 3L * request.byteCount() : 0);
+    ConstraintWords.read(
+        IntStream.range(at, request.argc()).mapToObj(request::copy).iterator(), schema);
     return schema.build();
   }
 

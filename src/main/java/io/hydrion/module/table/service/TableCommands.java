@@ -17,6 +17,7 @@ import io.hydrion.memory.Budget;
 import io.hydrion.memory.BudgetException;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Column;
+import io.hydrion.module.table.ConstraintWords;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
@@ -55,7 +56,7 @@ public final class TableCommands {
   private static final String SQL =
       " statement [<PARAMS count value [value ...] [<TYPES type [type ...]>] [<NULLS count"
           + " position:integer [position:integer ...]>]>] [TIMEZONE zone] [DATESTYLE <MDY | DMY |"
-          + " YMD>] [DESCRIBE]";
+          + " YMD>] [TRANSACTION ticket] [DESCRIBE]";
 
   private static final String STAGES =
       " [<SQL"
@@ -74,7 +75,7 @@ public final class TableCommands {
   private static final String LOAD_OPTIONS =
       " [XX] [DELIMITER delimiter] [QUOTE quote] [HEADER | NOHEADER] [SKIP lines:integer] [NULL"
           + " text [NULL text ...]] [DATEFORMAT dateformat] [TYPE column type [TYPE column type"
-          + " ...]]";
+          + " ...]] [TRANSACTION ticket]";
 
   /** The default number of rows that TABLE.CURSOR READ returns. */
   private static final long CURSOR_ROWS = 1000;
@@ -126,7 +127,7 @@ public final class TableCommands {
             .syscmd()
             .summary("An internal command that repeats a logged change of a table.")
             .event("table.apply")
-            .run(refusing(TableChanges::apply)),
+            .run(refusing(tables.stored::replay)),
         row(View.KIND, -2, "table", SINCE, tables.catalog.flags())
             .syntax("name [query relation column type [relation column type ...]]")
             .acl("table", "write")
@@ -137,12 +138,14 @@ public final class TableCommands {
             .run(refusing(views::apply)),
         row("TABLE.CREATE", -6, "table", SINCE, WRITE | DENYOOM)
             .syntax(
-                "key [NX] SCHEMA count column type [DICT] [NULL] [column type [DICT] [NULL] ...]")
+                "key [NX] SCHEMA count column type [DICT] [NULL] [column type [DICT] [NULL] ...]"
+                    + " [<TRIM column | <DEFAULT column value> | <<PRIMARY | UNIQUE> name count"
+                    + " column [column ...]>> [...]]")
             .keys(1, 1, 1, "OW INSERT")
             .complexity("O(N), N = columns")
             .summary("Creates a table.")
             .event("table.create")
-            .run(refusing(TableChanges::create)),
+            .run(refusing(changes::create)),
         cursor(),
         row("TABLE.DELETE", 4, "table", SINCE, WRITE | TOP_LEVEL_ONLY, "key WHERE condition")
             .keys(1, 1, 1, "RW ACCESS DELETE")
@@ -164,24 +167,25 @@ public final class TableCommands {
             .summary("Creates or drops a hash index on a column of a table.")
             .event("table.index")
             .flagsBy(call -> call.argc() == 4 ? WRITE : WRITE | DENYOOM)
-            .run(refusing(TableChanges::index)),
+            .run(refusing(changes::index)),
         row("TABLE.INFO", 2, "table", SINCE, READONLY | TOP_LEVEL_ONLY, "key")
             .keys(1, 1, 1, "RO ACCESS")
             .complexity("O(N), N = columns")
             .summary("Returns the size and the columns of a table.")
-            .run(refusing(TableCommands::info)),
+            .run(refusing(this::info)),
         row("TABLE.INSERT", -5, "table", SINCE, WRITE | DENYOOM)
             .syntax("key [NULL text] ROWS count value [value ...]")
             .keys(1, 1, 1, "RW INSERT")
             .complexity("O(N), N = values")
             .summary("Adds rows to a table, all or none.")
             .event("table.insert")
-            .run(refusing(TableChanges::insert)),
-        row("TABLE.KEYS", 2, "table", SINCE, READONLY | TOP_LEVEL_ONLY, "statement")
+            .run(refusing(changes::insert)),
+        row("TABLE.KEYS", -2, "table", SINCE, READONLY | TOP_LEVEL_ONLY)
+            .syntax("statement [TRANSACTION ticket]")
             .complexity("O(N), N = length of the statement and its views")
             .summary(
                 "Returns the keys that TABLE.SQL needs for a statement, also those behind views.")
-            .run(refusing(tables.views::keys)),
+            .run(refusing((request, out) -> Views.keys(tables, request, out))),
         row("TABLE.KILL", 2, "table", SINCE, ADMIN | NOSCRIPT, "id:integer")
             .complexity("O(1)")
             .summary("Cancels a query.")
@@ -210,7 +214,7 @@ public final class TableCommands {
             .complexity("O(N), N = columns")
             .summary("Keeps a table on the GPU, or lets the server decide where to keep it.")
             .event("table.pin")
-            .run(refusing(TableChanges::pin)),
+            .run(refusing(changes::pin)),
         row("TABLE.QUERIES", 1, "table", SINCE, ADMIN | NOSCRIPT)
             .trait(CommandTrait.MONITORING)
             .complexity("O(N), N = queries")
@@ -328,10 +332,10 @@ public final class TableCommands {
 
   // ---- queries
 
-  private static void info(Request request, RespWriter out) {
-    TableValue value = TableAccess.read(request, 1);
+  private void info(Request request, RespWriter out) {
+    TableValue value = tables.stored.require(request, 1, false);
     Table table = value.version();
-    out.map(8);
+    out.map(9);
     out.bulk("rows");
     out.integer(table.snapshot().rows());
     out.bulk("bytes");
@@ -364,6 +368,10 @@ public final class TableCommands {
       out.bulk(Bytes.utf8(column.name()));
       out.integer(column.maxLength());
     }
+    List<byte[]> constraints = ConstraintWords.of(table.schema());
+    out.bulk("constraints");
+    out.array(constraints.size());
+    constraints.forEach(out::bulk);
   }
 
   /** Parses a query's pipeline stages, starting at an argument index. */
@@ -395,7 +403,8 @@ public final class TableCommands {
     int keys = (int) TableArguments.number(request, 1, 0, request.argc() - 2);
     TableStages stages = parser.parse(request, 2 + keys);
     Inputs inputs = inputs(request, keys, stages);
-    if (!inputs.mayMeanView(request) && tryAnswerInline(inputs, stages, out)) {
+    if (!inputs.mayMeanView(request, stages.workspace(tables))
+        && tryAnswerInline(inputs, stages, out)) {
       return;
     }
     DatabaseKey owner = cursorOwner(request, keys > 0);
@@ -473,6 +482,9 @@ public final class TableCommands {
     if (stages.hasReplyOptions()) {
       throw TableException.invalid("FORMAT and WITHCURSOR can't be used with INTO");
     }
+    if (stages.workspace(tables) instanceof PrivateTables) {
+      throw TableException.invalid("TRANSACTION can't be used with INTO");
+    }
     Inputs inputs = inputs(request, keys, stages);
     plan(
         request,
@@ -482,11 +494,11 @@ public final class TableCommands {
           Result result = scope.run(plan, it -> tables.gpu().execute(it, query, stages.device()));
           return TableChanges.table(result, query);
         },
-        (again, to, stored) -> {
+        (again, to, built) -> {
           TableChanges.checkUnchanged(
               again, into, inputs.tables.get(TableArguments.tableName(again, into)));
-          TableChanges.store(again, into, stored, false);
-          to.integer(stored.rows());
+          tables.stored.store(again, into, built, false);
+          to.integer(built.rows());
         });
   }
 
@@ -607,20 +619,22 @@ public final class TableCommands {
     }
 
     /** Whether an unquoted name of a table means a view, of which a cached plan may not know. */
-    boolean mayMeanView(Request request) {
-      return tables.keySet().stream().anyMatch(key -> View.find(request, Bytes.lower(key)) != null);
+    boolean mayMeanView(Request request, Workspace workspace) {
+      return tables.keySet().stream()
+          .anyMatch(key -> workspace.view(request, Bytes.lower(key)) != null);
     }
   }
 
   /** Looks up the tables. SQL finds its views by their names, so they may be listed or not. */
   private Inputs inputs(Request request, int keys, TableStages stages) {
-    Map<String, TableValue> tables = new LinkedHashMap<>();
+    Workspace workspace = stages.workspace(tables);
+    Map<String, TableValue> found = new LinkedHashMap<>();
     for (int i = 2; i < 2 + keys; i++) {
-      if (!stages.hasSql() || !TableAccess.isView(request, i)) {
-        tables.put(TableArguments.tableName(request, i), TableAccess.read(request, i));
+      if (!stages.hasSql() || !workspace.isView(request, i)) {
+        found.put(TableArguments.tableName(request, i), workspace.require(request, i, false));
       }
     }
-    return new Inputs(tables);
+    return new Inputs(found);
   }
 
   /**

@@ -64,7 +64,8 @@ public final class TableModule implements ServerModule {
     TableService tables = new TableService(context);
     context.addCommands(new TableCommands(tables).table());
     context.addCommands(new CodecCommands(tables).table());
-    context.addCommands(List.of(new CatalogCommand(context).definition()));
+    context.addCommands(new SqlTransactionCommands(tables).table());
+    context.addCommands(List.of(new CatalogCommand(context, tables).definition()));
     context.addInfo(
         new InfoSection(
             "Tables", Shown.WITH_ALL, out -> out.put(KEYS_READ, tables.sources.keysRead())));

@@ -11,6 +11,7 @@ import io.hydrion.module.ModuleContext;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.gpu.GpuEngine;
 import io.hydrion.module.table.gpu.HostMemory;
+import io.hydrion.module.table.postgres.TransactionTicket;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.util.time.Clock;
@@ -23,6 +24,8 @@ public final class TableService implements AutoCloseable {
   final QueryRunner runner;
   final LiveSources sources;
   final Views views;
+  final SqlTransactions transactions;
+  final StoredTables stored;
   final CatalogChanges catalog;
   final RandomGenerator random;
   private final Clock clock;
@@ -34,12 +37,27 @@ public final class TableService implements AutoCloseable {
     runner = context.queries();
     sources = new LiveSources(context);
     views = Views.of(context);
+    transactions = new SqlTransactions(runner);
+    stored = new StoredTables(transactions);
     catalog = context.catalogChanges();
     MemoryBudget memory = context.data().budget();
     work = memory.work();
     clock = context.environment().clock();
     random = context.environment().random();
     gpu = new GpuEngine(clock, HostMemory.of(runner::newBudget, memory));
+  }
+
+  /**
+   * Returns what a command works on: an SQL transaction, or else the keyspace.
+   *
+   * @param ticketAt the index of the argument with the transaction's ticket, or 0 if there is none
+   */
+  Workspace workspace(Request request, int ticketAt) {
+    if (ticketAt == 0) {
+      return stored;
+    }
+    TransactionTicket ticket = TableArguments.ticket(request, ticketAt);
+    return new PrivateTables(stored, transactions.require(request, ticket), ticket);
   }
 
   /** Returns the memory currently available to queries, in bytes. */

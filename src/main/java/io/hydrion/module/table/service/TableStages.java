@@ -108,6 +108,8 @@ final class TableStages {
   private TableReplies.@Nullable Format format;
   private String columnFormats = "";
   private boolean describes;
+  private int ticketAt;
+  private @Nullable Workspace workspace;
   private boolean explains;
   private boolean analyzes;
   private TimeSettings settings = TimeSettings.DEFAULT;
@@ -220,11 +222,19 @@ final class TableStages {
         Math.min(timeoutMillis, request.settings().get(TableModule.TABLE_QUERY_TIMEOUT_MAX)));
   }
 
+  /** Returns what the command works on. Only the handler may call this. */
+  Workspace workspace(TableService tables) {
+    if (workspace == null) {
+      workspace = tables.workspace(request, ticketAt);
+    }
+    return workspace;
+  }
+
   /**
    * Resolves the views and table functions of the SQL statement. Only the handler may call this.
    */
   SqlScope scope(TableService tables, Query query) {
-    return new SqlScope(tables, request, first == null ? "" : first.text, query);
+    return new SqlScope(tables, workspace(tables), request, first == null ? "" : first.text, query);
   }
 
   /**
@@ -385,6 +395,7 @@ final class TableStages {
                 ? TimeZones.ofSetting(TimeZones.settingName(text()))
                 : settings.zone(),
             accept("datestyle") ? dateOrder() : settings.order());
+    ticketAt = accept("transaction") ? argument() : 0;
     describes = accept("describe");
     first = new Statement(statement, new Parameters(values, types, describes, settings));
   }

@@ -2,6 +2,7 @@ package io.hydrion.module.table.service;
 
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Column;
+import io.hydrion.module.table.KeyLookup;
 import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
@@ -26,18 +27,29 @@ import org.jspecify.annotations.Nullable;
  * A table as the value of a key. Immutable: each change stores a new version, which shares the
  * unchanged rows, so queries and snapshots need no copy.
  *
- * @param identity a random number shared by versions that differ only by inserted rows
+ * @param identity shared by versions that differ only by inserted rows. It starts as a random
+ *     number, and each other change adds one.
  */
 public record TableValue(Table version, long identity) implements ObjectValue {
-  /** Its encoding version rises with the format, so that a check need not read the value. */
-  public static final ObjectType TYPE =
-      new ObjectType("table", "hyd-table", TableLog.FORMAT.current() - 1, new Loader());
+  public static final ObjectType TYPE = new ObjectType("table", "hyd-table", new Loader());
+
+  /** The encoding version rises with the format, so that a check need not read the value. */
+  private static final ObjectType NEWEST_TYPE =
+      new ObjectType(TYPE.name(), TYPE.moduleName(), TableLog.FORMAT.current() - 1, TYPE.loader());
+
+  /** The bits of an identity that count changes. An overflow only looks like a renumbering. */
+  private static final int CHANGE_BITS = 20;
 
   TableValue(Table version) {
-    this(version, ThreadLocalRandom.current().nextLong() | 1);
+    this(version, (ThreadLocalRandom.current().nextLong() | Long.MIN_VALUE) & -1L << CHANGE_BITS);
   }
 
   private static final class Loader implements ObjectType.Loader {
+    @Override
+    public boolean readsLater(int version) {
+      return version < TableLog.FORMAT.current();
+    }
+
     @Override
     public ObjectValue load(ModuleInput in, long bytesMax) throws IOException {
       try {
@@ -67,8 +79,28 @@ public record TableValue(Table version, long identity) implements ObjectValue {
   TableValue with(TableLog.Part part) {
     Table.Successor next = version.next();
     part.change().accept(next);
-    Table changed = next.finish();
-    return part.onlyInserts() ? new TableValue(changed, identity) : new TableValue(changed);
+    return new TableValue(next.finish(), part.onlyInserts() ? identity : identity + 1);
+  }
+
+  /** Returns a private version of this table. See {@link Table#fork}. */
+  TableValue fork() {
+    return new TableValue(version.fork());
+  }
+
+  /**
+   * Fails if a change of rows would give two rows the same key. It is tried on a fork, since a
+   * failed change of this version would make the next one rebuild the indexes.
+   */
+  void checkKeys(TableLog.Part part) {
+    if (!schema().keys().isEmpty()) {
+      TableValue trial = fork();
+      KeyLookup.checkAdded(trial.version, trial.with(part).version);
+    }
+  }
+
+  /** Identifies the versions of a table in which each row has the same number. */
+  long numbering() {
+    return identity >>> CHANGE_BITS;
   }
 
   /** Whether nothing but insertions has happened since an earlier version. */
@@ -96,7 +128,7 @@ public record TableValue(Table version, long identity) implements ObjectValue {
 
   @Override
   public ObjectType type() {
-    return TYPE;
+    return TableLog.versionOf(schema()) == 1 ? TYPE : NEWEST_TYPE;
   }
 
   @Override

@@ -9,6 +9,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.SqlState;
+import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.sql.text.SqlChange.IfExists;
 import io.hydrion.module.table.sql.text.ViewChange;
@@ -46,49 +47,58 @@ record ViewChanges(TableService tables) {
     ViewChange change = ViewChange.parse(options.changeText());
     options.parameters().checkCount(0);
     TableAccess.require(Authorization.keys(request, true), change.name());
-    boolean exists = View.find(request, change.name()) != null;
+    Workspace workspace = options.workspace(tables);
+    if (workspace instanceof PrivateTables && tables.catalog.isForCluster(request)) {
+      throw SqlState.ACTIVE_SQL_TRANSACTION.error(
+          "the views of a sharded cluster cannot be changed in a transaction");
+    }
+    boolean exists = workspace.view(request, change.name()) != null;
     if (options.describes()) {
       TableReplies.describe(List.of(), options.parameters(), out);
       return;
     }
     switch (change) {
-      case ViewChange.Create create when isKept(request, create) -> out.nil();
+      case ViewChange.Create create when isKept(request, workspace, create) -> out.nil();
       case ViewChange.Create create -> create(request, keys, create, options);
-      case ViewChange.Drop drop when exists -> drop(request, out, drop);
+      case ViewChange.Drop drop when exists -> drop(request, out, workspace, drop);
       case ViewChange.Drop drop when drop.mayBeMissing() -> out.nil();
       case ViewChange.Drop drop ->
           throw SqlState.UNDEFINED_TABLE.error("there is no view '%s'", drop.name());
     }
   }
 
-  private void drop(Request request, RespWriter out, ViewChange.Drop drop) {
+  private void drop(Request request, RespWriter out, Workspace workspace, ViewChange.Drop drop) {
     if (drop.mustBeUnused()
-        && View.among(request.keyspace().catalog().entries())
-            .filter(view -> view.entry().database() == request.db().index())
+        && workspace.views(request).stream()
             .anyMatch(view -> Dependencies.names(view.query()).contains(drop.name()))) {
       throw SqlState.FEATURE_NOT_SUPPORTED.error(
           "other views read '%s': drop them first, or omit CASCADE and RESTRICT to keep them",
           drop.name());
     }
-    commit(request, out, drop.name(), null, IfExists.REPLACE);
+    commit(request, out, workspace, drop.name(), null, IfExists.REPLACE);
   }
 
   private void create(Request request, int keys, ViewChange.Create create, TableStages options) {
     Query query = options.newQuery(tables);
     String name = create.name();
-    SqlScope scope = new SqlScope(tables, request, create.query(), query);
+    Workspace workspace = options.workspace(tables);
+    SqlScope scope = new SqlScope(tables, workspace, request, create.query(), query);
     if (scope.reads(name)) {
       throw SqlScope.readsItself(name);
     }
     List<Plan.Scan> scans = new ArrayList<>();
     for (int key = 2; key < 2 + keys; key++) {
       String table = TableArguments.tableName(request, key);
-      if (!table.equals(name) && !TableAccess.isView(request, key)) {
-        scans.add(new Plan.Scan(table, TableAccess.read(request, key).version()));
+      if (!table.equals(name) && !workspace.isView(request, key)) {
+        scans.add(new Plan.Scan(table, workspace.require(request, key, false).version()));
       }
     }
     int database = request.db().index();
-    BooleanSupplier isTable = isTable(request, Bytes.utf8(name), query.budget());
+    Boolean isOwnTable = workspace instanceof PrivateTables own ? own.hasTable(name) : null;
+    BooleanSupplier isTable =
+        isOwnTable == null
+            ? isTable(request, Bytes.utf8(name), query.budget())
+            : isOwnTable::booleanValue;
     tables.await(
         request,
         query,
@@ -99,16 +109,16 @@ record ViewChanges(TableService tables) {
           return scope.define(database, name, create.query(), scans, options.parameters());
         },
         (again, to, view) -> {
-          if (isKept(again, create)) {
+          if (isKept(again, workspace, create)) {
             to.nil();
           } else {
-            commit(again, to, name, view, create.ifExists());
+            commit(again, to, workspace, name, view, create.ifExists());
           }
         });
   }
 
-  private static boolean isKept(Request request, ViewChange.Create create) {
-    return create.ifExists() == IfExists.KEEP && View.find(request, create.name()) != null;
+  private static boolean isKept(Request request, Workspace workspace, ViewChange.Create create) {
+    return create.ifExists() == IfExists.KEEP && workspace.view(request, create.name()) != null;
   }
 
   /**
@@ -159,12 +169,25 @@ record ViewChanges(TableService tables) {
       words.add(View.encode(TableArguments.text(request, i)));
     }
     View view = argc == 2 ? null : View.of(request.db().index(), words);
-    commit(request, out, name, view, IfExists.REPLACE);
+    commit(request, out, tables.stored, name, view, IfExists.REPLACE);
   }
 
   /** Stores a view, or drops the one with the name if {@code view} is null. */
   private void commit(
-      Request request, RespWriter out, String name, @Nullable View view, IfExists ifExists) {
+      Request request,
+      RespWriter out,
+      Workspace workspace,
+      String name,
+      @Nullable View view,
+      IfExists ifExists) {
+    if (workspace instanceof PrivateTables own) {
+      if (ifExists == IfExists.FAIL && own.view(request, name) != null) {
+        throw exists(name);
+      }
+      own.setView(request, name, view);
+      out.ok();
+      return;
+    }
     int database = request.db().index();
     request.propagation().logOnlyNamed();
     tables.catalog.apply(
@@ -179,8 +202,7 @@ record ViewChanges(TableService tables) {
           if (old.isPresent() && ifExists == IfExists.KEEP) {
             return entries; // another node of the cluster was faster
           } else if (old.isPresent() && ifExists == IfExists.FAIL) {
-            throw TableAccess.error(
-                SqlState.DUPLICATE_TABLE.error("there is already a view '%s'", name));
+            throw TableAccess.error(exists(name));
           }
           old.ifPresent(replaced -> next.remove(replaced.entry()));
           if (view != null) {
@@ -189,8 +211,17 @@ record ViewChanges(TableService tables) {
           return next;
         });
     if (!tables.catalog.isForCluster(request)) {
-      log(request, view == null ? List.of(View.KIND, View.encode(name)) : view.words());
+      log(request, name, view);
     }
+  }
+
+  private static TableException exists(String name) {
+    return SqlState.DUPLICATE_TABLE.error("there is already a view '%s'", name);
+  }
+
+  /** Propagates a view, or its removal if it is null. */
+  static void log(Request request, String name, @Nullable View view) {
+    log(request, view == null ? List.of(View.KIND, View.encode(name)) : view.words());
   }
 
   /** Propagates a TABLE.APPLYVIEW. */

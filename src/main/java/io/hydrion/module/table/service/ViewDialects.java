@@ -46,7 +46,7 @@ record ViewDialects(TableService tables) {
   }
 
   private void list(Request request, RespWriter out) {
-    List<View> views = tables.views.readable(request);
+    List<View> views = tables.views.readable(request, tables.stored.views(request));
     out.array(views.size());
     for (View view : views) {
       out.array(2);

@@ -8,6 +8,7 @@ import io.hydrion.module.table.sql.text.SourceCall;
 import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.module.table.sql.text.ViewChange;
 import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.KeyFinders;
 import io.hydrion.protocol.spec.WordArguments;
@@ -22,6 +23,9 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /** Answers the questions about views that SQL front ends have. Thread-safe, and takes no lock. */
 public final class Views {
@@ -46,6 +50,10 @@ public final class Views {
    * @throws TableException if the statement is malformed
    */
   public List<String> keys(int database, String statement) {
+    return keys(name -> View.find(catalog, database, name), statement);
+  }
+
+  private static List<String> keys(Function<String, @Nullable View> lookUp, String statement) {
     if (statement.length() > SourceText.LENGTH_MAX) {
       return Dependencies.names(statement);
     }
@@ -53,40 +61,43 @@ public final class Views {
         KeyFinders.sqlChange(new WordArguments(List.of("TABLE.SQL", "0", View.encode(statement))));
     if (KeyFinders.isViewChange(change)) {
       return ViewChange.parse(statement) instanceof ViewChange.Create create
-          ? keys(database, create.query())
+          ? keys(lookUp, create.query())
           : List.of();
     }
     // A change of a view gets only the view's name as its key, and TABLE.SQL then refuses it.
     List<String> target =
         change.isEmpty() ? List.of() : Dependencies.names(statement).stream().limit(1).toList();
-    return target.stream().anyMatch(name -> View.find(catalog, database, name) != null)
+    return target.stream().anyMatch(name -> lookUp.apply(name) != null)
         ? target
-        : List.copyOf(new Dependencies(catalog, database, statement).tables);
+        : List.copyOf(new Dependencies(lookUp, statement).tables);
   }
 
   /** Implements TABLE.KEYS. */
-  void keys(Request request, RespWriter out) {
+  static void keys(TableService tables, Request request, RespWriter out) {
+    boolean hasTicket = request.argc() == 4 && request.is(2, "transaction");
+    if (request.argc() > 2 && !hasTicket) {
+      throw new CommandError(Errors.SYNTAX);
+    }
+    Workspace workspace = tables.workspace(request, hasTicket ? 3 : 0);
+    Function<String, @Nullable View> lookUp = name -> workspace.view(request, name);
     request.budget().reserve(2L * request.length(1));
     String statement = TableArguments.text(request, 1);
     SourceText.checkLength(statement);
-    new Dependencies(catalog, request.db().index(), statement).authorize(request);
-    List<String> keys = keys(request.db().index(), statement);
+    new Dependencies(lookUp, statement).authorize(request);
+    List<String> keys = keys(lookUp, statement);
     out.array(keys.size());
     keys.forEach(key -> out.bulk(Bytes.utf8(key)));
   }
 
-  /** Returns the views of the selected database that the client may query, sorted by name. */
-  public List<View> readable(Request request) {
-    List<View> all =
-        View.among(catalog.entries())
-            .filter(view -> view.entry().database() == request.db().index())
-            .toList();
+  /** Returns those of all views of the selected database that the client may query. */
+  List<View> readable(Request request, List<View> all) {
     if (!request.session().isLimited()) {
       return all;
     }
     KeyPermission permission = Authorization.keysOf(request, "table.sql_ro");
     Map<String, List<String>> dependents = new HashMap<>();
     Deque<String> denied = new ArrayDeque<>();
+    Set<String> names = all.stream().map(View::name).collect(Collectors.toSet());
     for (View view : all) {
       try {
         TableAccess.require(permission, view.name());
@@ -94,7 +105,7 @@ public final class Views {
             .forEach(call -> sources.open(request, call, sources.newIsolation(request)));
         for (String name : Dependencies.names(view.query())) {
           TableAccess.require(permission, name);
-          if (View.find(request, name) != null) {
+          if (names.contains(name)) {
             dependents.computeIfAbsent(name, any -> new ArrayList<>()).add(view.name());
           }
         }

@@ -231,8 +231,8 @@ final class Planner {
   }
 
   /** Exposes a table's columns to Calcite. */
-  private static final class Relation extends AbstractTable {
-    private final List<Column> columns;
+  static final class Relation extends AbstractTable {
+    final List<Column> columns;
 
     Relation(Scan table) {
       columns = table.schema().columns();

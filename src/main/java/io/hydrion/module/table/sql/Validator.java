@@ -105,7 +105,11 @@ final class Validator extends SqlValidatorImpl {
     if (node instanceof SqlBasicCall sum && sum.getKind() == SqlKind.SUM) {
       countTruths(scope, sum);
     }
-    return super.deriveType(scope, node);
+    RelDataType type = super.deriveType(scope, node);
+    if (node instanceof SqlBasicCall call) {
+      CharComparisons.adapt(this, scope, call);
+    }
+    return type;
   }
 
   /** Makes the integer argument of a function a float, or a decimal if the digits are given too. */

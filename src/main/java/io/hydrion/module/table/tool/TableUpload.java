@@ -5,6 +5,7 @@ import static io.hydrion.tool.ShellSession.bytes;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Column;
+import io.hydrion.module.table.ConstraintWords;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.cpu.Result;
@@ -243,6 +244,7 @@ public final class TableUpload {
       words.addAll(column.hasDictionary() ? List.of("DICT") : List.of());
       words.addAll(column.nullable() ? List.of("NULL") : List.of());
     }
+    ConstraintWords.of(schema).forEach(word -> words.add(Bytes.string(word)));
     return words.toArray(String[]::new);
   }
 
@@ -309,6 +311,8 @@ public final class TableUpload {
           coded.contains(name),
           lengths.getOrDefault(name, 0));
     }
+    ConstraintWords.read(
+        list(info.get("constraints")).stream().map(byte[].class::cast).iterator(), schema);
     return schema.build();
   }
 

@@ -20,11 +20,15 @@ TABLE hydrion.types (oid oid, name name, sql_name, length int2, kind, element oi
 TABLE hydrion.relations (oid oid, name name, kind "char", definition, row_count int8, bytes int8,
   is_writable bool, width int2);
 TABLE hydrion.columns (relation oid, number int2, name name, type oid, modifier int4,
-  is_nullable bool, index oid);
+  is_nullable bool, default_value);
+-- The kind is p for a primary key, u for a unique constraint, and i for any other index.
+TABLE hydrion.indexes (oid oid, name name, relation oid, table_name name, row_count int8,
+  kind "char", numbers int2[]);
 
-VIEW hydrion.indexes AS SELECT index AS oid, (r.name || '_' || c.name || '_idx')::name AS name,
-    relation, r.name AS table_name, c.name AS column_name, number, type, modifier, row_count
-  FROM hydrion.columns c JOIN hydrion.relations r ON r.oid = relation WHERE index IS NOT NULL;
+VIEW hydrion.index_columns AS SELECT i.oid, i.name, table_name, kind, place::int2 place,
+    c.name column_name, type, modifier
+  FROM hydrion.indexes i CROSS JOIN unnest(numbers) WITH ORDINALITY k(n, place)
+    JOIN hydrion.columns c ON c.relation = i.relation AND c.number = n;
 
 -- Drivers recognize a type by the names of its four conversion functions, such as int4recv.
 VIEW hydrion.type_io AS SELECT *, CASE WHEN starts_with(name, '_') THEN 0 ELSE 4 * oid END io,
@@ -45,7 +49,7 @@ VIEW pg_namespace AS SELECT oid::oid, nspname::name, 10::oid nspowner, NULL::tex
   FROM (VALUES (11, 'pg_catalog'), (2200, 'public'), (13000, 'information_schema')) n(oid, nspname);
 
 VIEW pg_class AS SELECT oid, name relname, 2200::oid relnamespace, 0::oid reltype, 0::oid reloftype,
-    10::oid relowner, CASE kind WHEN 'r' THEN 2 WHEN 'i' THEN 405 ELSE 0 END::oid relam,
+    10::oid relowner, CASE kind WHEN 'r' THEN 2 WHEN 'i' THEN method ELSE 0 END::oid relam,
     0::oid relfilenode, 0::oid reltablespace, 0 relpages, row_count::float4 reltuples,
     0 relallvisible, 0::oid reltoastrelid,
     EXISTS (SELECT FROM hydrion.indexes WHERE relation = r.oid) relhasindex, false relisshared,
@@ -55,26 +59,43 @@ VIEW pg_class AS SELECT oid, name relname, 2200::oid relnamespace, 0::oid reltyp
     0::oid relrewrite, 0::oid relfrozenxid, 0::oid relminmxid,
     CASE WHEN NOT is_writable THEN ARRAY[format('%I=r/%I', user, user)] END relacl,
     NULL::text[] reloptions, NULL relpartbound
-  FROM (SELECT oid, name, kind, row_count, width, is_writable FROM hydrion.relations
-    UNION ALL SELECT oid, name, 'i', row_count, 1, true FROM hydrion.indexes) r;
+  FROM (SELECT oid, name, kind, row_count, width, is_writable, 0 method FROM hydrion.relations
+    UNION ALL SELECT oid, name, 'i', row_count, cardinality(numbers), true,
+      CASE kind WHEN 'i' THEN 405 ELSE 403 END FROM hydrion.indexes) r;
 
 VIEW pg_attribute AS SELECT relation attrelid, name attname, type atttypid, -1 attstattarget,
     typlen attlen, number attnum, 0 attndims, -1 attcacheoff, modifier atttypmod, typbyval attbyval,
     typalign attalign, typstorage attstorage, ''::"char" attcompression, NOT is_nullable attnotnull,
-    false atthasdef, false atthasmissing, ''::"char" attidentity, ''::"char" attgenerated,
+    default_value IS NOT NULL atthasdef,
+    false atthasmissing, ''::"char" attidentity, ''::"char" attgenerated,
     false attisdropped, true attislocal, 0 attinhcount, typcollation attcollation,
     NULL::text[] attacl, NULL::text[] attoptions, NULL::text[] attfdwoptions, NULL attmissingval
   FROM (SELECT * FROM hydrion.columns
-      UNION ALL SELECT oid, 1::int2, column_name, type, modifier, true, NULL FROM hydrion.indexes) c
+      UNION ALL SELECT oid, place, column_name, type, modifier, true, NULL
+        FROM hydrion.index_columns) c
     JOIN pg_type t ON t.oid = type;
 
-VIEW pg_index AS SELECT oid indexrelid, relation indrelid, 1::int2 indnatts, 1::int2 indnkeyatts,
-    false indisunique, false indnullsnotdistinct, false indisprimary, false indisexclusion,
+VIEW pg_index AS SELECT oid indexrelid, relation indrelid, cardinality(numbers)::int2 indnatts,
+    cardinality(numbers)::int2 indnkeyatts, kind <> 'i' indisunique, false indnullsnotdistinct,
+    kind = 'p' indisprimary, false indisexclusion,
     true indimmediate, false indisclustered, true indisvalid, false indcheckxmin, true indisready,
-    true indislive, false indisreplident, ARRAY[number]::int2vector indkey,
-    '0'::oidvector indcollation, '0'::oidvector indclass, '0'::int2vector indoption, NULL indexprs,
-    NULL indpred
-  FROM hydrion.indexes;
+    true indislive, false indisreplident, numbers::int2vector indkey,
+    zeros::oidvector indcollation, zeros::oidvector indclass, zeros::int2vector indoption,
+    NULL indexprs, NULL indpred
+  FROM (SELECT *, ARRAY(SELECT 0 FROM unnest(numbers)) zeros FROM hydrion.indexes) i;
+
+VIEW pg_constraint AS SELECT oid, name conname, 2200::oid connamespace, kind contype,
+    false condeferrable, false condeferred, true convalidated, relation conrelid, 0::oid contypid,
+    oid conindid, 0::oid conparentid, 0::oid confrelid, ' '::"char" confupdtype,
+    ' '::"char" confdeltype, ' '::"char" confmatchtype, true conislocal, 0 coninhcount,
+    true connoinherit, numbers conkey, NULL::int2[] confkey, NULL::oid[] conpfeqop,
+    NULL::oid[] conppeqop, NULL::oid[] conffeqop, NULL::int2[] confdelsetcols,
+    NULL::oid[] conexclop, NULL conbin
+  FROM hydrion.indexes WHERE kind <> 'i';
+
+VIEW pg_attrdef AS SELECT 0::oid oid, relation adrelid, number adnum,
+    default_expression(default_value, type) adbin
+  FROM hydrion.columns WHERE default_value IS NOT NULL;
 
 VIEW pg_type AS SELECT oid, name typname, 11::oid typnamespace, 10::oid typowner, length typlen,
     length BETWEEN 1 AND 8 typbyval, CASE kind WHEN 'PSEUDO' THEN 'p' ELSE 'b' END::"char" typtype,
@@ -181,7 +202,8 @@ VIEW information_schema.views AS SELECT current_catalog table_catalog, current_s
 
 VIEW information_schema.columns AS SELECT current_catalog table_catalog,
     current_schema table_schema, r.name table_name, c.name column_name,
-    number::int4 ordinal_position, NULL column_default, yes_or_no(is_nullable) is_nullable,
+    number::int4 ordinal_position, default_expression(default_value, type) column_default,
+    yes_or_no(is_nullable) is_nullable,
     sql_name data_type, NULL::int4 character_maximum_length, NULL::int4 character_octet_length,
     _pg_numeric_precision(type, modifier) numeric_precision,
     _pg_numeric_precision_radix(type, modifier) numeric_precision_radix,
@@ -197,6 +219,22 @@ VIEW information_schema.columns AS SELECT current_catalog table_catalog,
     'NEVER' is_generated, NULL generation_expression, yes_or_no(r.kind = 'r') is_updatable
   FROM hydrion.columns c JOIN hydrion.relations r ON r.oid = relation
     JOIN hydrion.types t ON t.oid = type;
+
+VIEW information_schema.table_constraints AS SELECT current_catalog constraint_catalog,
+    current_schema constraint_schema, name constraint_name, current_catalog table_catalog,
+    current_schema table_schema, table_name, key_words(kind) constraint_type, 'NO' is_deferrable,
+    'NO' initially_deferred, 'YES' enforced, CASE kind WHEN 'u' THEN 'YES' END nulls_distinct
+  FROM hydrion.indexes WHERE kind <> 'i';
+
+VIEW information_schema.key_column_usage AS SELECT current_catalog constraint_catalog,
+    current_schema constraint_schema, name constraint_name, current_catalog table_catalog,
+    current_schema table_schema, table_name, column_name, place::int4 ordinal_position,
+    NULL::int4 position_in_unique_constraint
+  FROM hydrion.index_columns WHERE kind <> 'i';
+
+VIEW information_schema.constraint_column_usage AS SELECT table_catalog, table_schema, table_name,
+    column_name, constraint_catalog, constraint_schema, constraint_name
+  FROM information_schema.key_column_usage;
 
 VIEW information_schema.table_privileges AS SELECT user grantor, user grantee,
     current_catalog table_catalog, current_schema table_schema, name table_name, privilege_type,
@@ -310,10 +348,25 @@ FUNCTION format_type(oid, int4) text CALLED ON NULL AS CASE WHEN $1 = 0 THEN '-'
 FUNCTION pg_get_viewdef(regclass) text AS (SELECT definition FROM hydrion.relations WHERE oid = $1);
 FUNCTION pg_get_viewdef(regclass, any) text AS pg_get_viewdef($1);
 FUNCTION pg_get_indexdef(oid) text AS pg_get_indexdef($1, 0, false);
-FUNCTION pg_get_indexdef(oid, int4, bool) text AS (SELECT CASE $2
-    WHEN 0 THEN format('CREATE INDEX %I ON public.%I USING hash (%I)', name, table_name, column_name)
-    WHEN 1 THEN quote_ident(column_name) ELSE '' END
-  FROM hydrion.indexes WHERE oid = $1);
+FUNCTION pg_get_indexdef(oid, int4, bool) text AS CASE $2
+  WHEN 0 THEN (SELECT format(CASE kind WHEN 'i' THEN 'CREATE INDEX %I ON public.%I USING hash (%s)'
+      ELSE 'CREATE UNIQUE INDEX %I ON public.%I USING btree (%s)' END,
+      name, table_name, index_column_list(oid))
+    FROM hydrion.indexes WHERE oid = $1)
+  ELSE coalesce(
+    (SELECT quote_ident(column_name) FROM hydrion.index_columns WHERE oid = $1 AND place = $2), '') END;
+FUNCTION pg_get_constraintdef(oid) text AS
+  (SELECT format('%s (%s)', key_words(kind), index_column_list(oid))
+    FROM hydrion.indexes WHERE oid = $1 AND kind <> 'i');
+FUNCTION pg_get_constraintdef(oid, bool) text AS pg_get_constraintdef($1);
+FUNCTION index_column_list(oid) text AS array_to_string(
+  ARRAY(SELECT quote_ident(column_name) FROM hydrion.index_columns WHERE oid = $1 ORDER BY place), ', ');
+FUNCTION key_words("char") text AS CASE $1 WHEN 'p' THEN 'PRIMARY KEY' ELSE 'UNIQUE' END;
+FUNCTION default_expression(text, oid) text AS CASE WHEN $2 = 16 THEN $1::bool::text
+  WHEN $2 IN (20, 23, 700, 701, 1700) AND $1 ~ '^[0-9.]+$' THEN $1
+  ELSE format('%L::%s', $1, format_type($2, NULL)) END;
+FUNCTION pg_get_expr(any, any) text AS $1::text;
+FUNCTION pg_get_expr(text, oid, bool) text AS $1;
 FUNCTION pg_table_size, pg_relation_size, pg_total_relation_size(regclass) int8 AS
   (SELECT bytes FROM hydrion.relations WHERE oid = $1);
 FUNCTION pg_indexes_size(regclass) int8 AS 0;
@@ -326,14 +379,13 @@ FUNCTION pg_size_pretty(numeric) text AS CASE WHEN $1 <> $1::int8
   THEN raise('pg_size_pretty() takes a whole number') ELSE pg_size_pretty($1::int8) END;
 
 -- These describe things that Hydrion lacks. PostgreSQL also answers NULL for a missing object.
-FUNCTION obj_description, pg_get_constraintdef, pg_get_triggerdef, pg_get_ruledef,
+FUNCTION obj_description, pg_get_triggerdef, pg_get_ruledef,
   pg_get_partkeydef, pg_get_partition_constraintdef, pg_get_statisticsobjdef,
   pg_get_statisticsobjdef_columns, pg_get_functiondef, pg_get_function_result,
   pg_get_function_arguments, pg_get_function_identity_arguments, pg_get_function_sqlbody,
   pg_tablespace_location(oid) text AS NULL;
-FUNCTION obj_description, shobj_description, col_description, pg_get_constraintdef,
-  pg_get_triggerdef, pg_get_ruledef, pg_get_serial_sequence, pg_get_expr(any, any) text AS NULL;
-FUNCTION pg_get_expr(text, oid, bool) text AS NULL;
+FUNCTION obj_description, shobj_description, col_description, pg_get_triggerdef, pg_get_ruledef,
+  pg_get_serial_sequence(any, any) text AS NULL;
 FUNCTION pg_stat_get_numscans(oid) int8 AS NULL;
 FUNCTION pg_partition_ancestors(regclass) SETOF regclass AS NULL;
 FUNCTION pg_relation_is_publishable(regclass) bool AS false;
@@ -440,14 +492,8 @@ TABLE pg_aggregate (aggfnoid regproc, aggkind, aggnumdirectargs int2, aggtransfn
   aggmtransfn regproc, aggminvtransfn regproc, aggmfinalfn regproc, aggfinalextra bool,
   aggmfinalextra bool, aggfinalmodify, aggmfinalmodify, aggsortop oid, aggtranstype oid,
   aggtransspace int4, aggmtranstype oid, aggmtransspace int4, agginitval, aggminitval);
-TABLE pg_attrdef (oid oid, adrelid oid, adnum int2, adbin);
 TABLE pg_auth_members (roleid oid, member oid, grantor oid, admin_option bool);
 TABLE pg_available_extensions (name, default_version, installed_version, comment);
-TABLE pg_constraint (oid oid, conname, connamespace oid, contype, condeferrable bool,
-  condeferred bool, convalidated bool, conrelid oid, contypid oid, conindid oid, conparentid oid,
-  confrelid oid, confupdtype, confdeltype, confmatchtype, conislocal bool, coninhcount int4,
-  connoinherit bool, conkey int2[], confkey int2[], conpfeqop oid[], conppeqop oid[],
-  conffeqop oid[], confdelsetcols int2[], conexclop oid[], conbin);
 TABLE pg_db_role_setting (setdatabase oid, setrole oid, setconfig text[]);
 TABLE pg_default_acl (oid oid, defaclrole oid, defaclnamespace oid, defaclobjtype,
   defaclacl text[]);
@@ -500,11 +546,6 @@ TABLE pg_trigger (oid oid, tgrelid oid, tgparentid oid, tgname, tgfoid oid, tgty
   tgnewtable);
 TABLE information_schema.check_constraints (constraint_catalog, constraint_schema, constraint_name,
   check_clause);
-TABLE information_schema.constraint_column_usage (table_catalog, table_schema, table_name,
-  column_name, constraint_catalog, constraint_schema, constraint_name);
-TABLE information_schema.key_column_usage (constraint_catalog, constraint_schema, constraint_name,
-  table_catalog, table_schema, table_name, column_name, ordinal_position int4,
-  position_in_unique_constraint int4);
 TABLE information_schema.parameters (specific_catalog, specific_schema, specific_name,
   ordinal_position int4, parameter_mode, parameter_name, data_type, character_maximum_length int4,
   udt_name, parameter_default);
@@ -519,9 +560,6 @@ TABLE information_schema.routines (specific_catalog, specific_schema, specific_n
 TABLE information_schema.sequences (sequence_catalog, sequence_schema, sequence_name, data_type,
   numeric_precision int4, numeric_precision_radix int4, numeric_scale int4, start_value,
   minimum_value, maximum_value, increment, cycle_option);
-TABLE information_schema.table_constraints (constraint_catalog, constraint_schema, constraint_name,
-  table_catalog, table_schema, table_name, constraint_type, is_deferrable, initially_deferred,
-  enforced, nulls_distinct);
 TABLE information_schema.triggers (trigger_catalog, trigger_schema, trigger_name,
   event_manipulation, event_object_catalog, event_object_schema, event_object_table,
   action_order int4, action_condition, action_statement, action_orientation, action_timing,

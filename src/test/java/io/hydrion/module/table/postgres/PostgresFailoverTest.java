@@ -48,8 +48,10 @@ class PostgresFailoverTest extends PostgresFixture {
       String declare =
           "DECLARE c CURSOR WITH HOLD FOR " + PostgresProtocolTest.LARGE + " LIMIT 2000";
       first.query(declare);
-
+      assertThat(witness.query("BEGIN; DELETE FROM t; CREATE VIEW w AS TABLE v; TABLE w"))
+          .endsWith("T [0] <SELECT 1> ZT");
       group.failOver();
+      assertThat(witness.query("COMMIT")).isEqualTo("E40001 ZI");
 
       for (PostgresSocket client : clients) {
         insert(client);
@@ -109,6 +111,36 @@ class PostgresFailoverTest extends PostgresFixture {
       assertThat(KeptServers.run(two.client(), "INFO", "commandstats"))
           .contains("table.cursor|read");
       assertThat(client.query("SELECT * FROM a JOIN b USING (n)")).isEqualTo("E0A000 ZI");
+    }
+  }
+
+  @Test
+  void shardedCluster_keepsATransactionInOneSlot() throws IOException {
+    LocalQuorum quorum = new LocalQuorum();
+    try (Hydrion one = startShard(quorum, 0);
+        Hydrion two = startShard(quorum, 1);
+        PostgresSocket client = connect(one);
+        PostgresSocket other = connect(two)) {
+      client.query("CREATE TABLE b AS SELECT 1 AS n");
+      String create =
+          "BEGIN; CREATE TABLE a (n int PRIMARY KEY DEFAULT 2); CREATE TABLE \"{a}2\" AS SELECT 3;"
+              + " INSERT INTO a DEFAULT VALUES;";
+      String keys =
+          "SELECT conname, adbin FROM pg_constraint JOIN pg_attrdef ON adrelid = conrelid";
+      assertThat(client.query(create + "TABLE b; TABLE a;" + keys))
+          .as(client.lastError)
+          .endsWith("T [1] <SELECT 1> T [2] <SELECT 1> T [a_pkey, 2] <SELECT 1> ZT");
+      assertThat(other.query(keys)).isEqualTo("T <SELECT 0> ZI");
+      assertThat(client.query("SAVEPOINT s; DELETE FROM b")).isEqualTo("<SAVEPOINT> E0A000 ZE");
+      assertThat(client.query("ROLLBACK TO s; CREATE VIEW v AS SELECT 1"))
+          .isEqualTo("<ROLLBACK> E25001 ZE");
+      assertThat(client.query("ROLLBACK TO s; COMMIT")).isEqualTo("<ROLLBACK> <COMMIT> ZI");
+      assertThat(other.query("SELECT * FROM a, \"{a}2\"; TABLE b"))
+          .isEqualTo("T [2, 3] <SELECT 1> T [1] <SELECT 1> ZI");
+
+      client.query("BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE a");
+      other.query("DELETE FROM a");
+      assertThat(client.query("TABLE a; TABLE b")).isEqualTo("T [2] <SELECT 1> E0A000 ZE");
     }
   }
 

@@ -59,8 +59,7 @@ class PostgresProtocolTest extends PostgresFixture {
   void simpleQuery_runsStatementsUpToTheFirstError() throws IOException {
     check(" ; -- nothing", "I ZI");
     check("DELETE FROM t WHERE n = 1; SELECT x FROM t; DROP TABLE t", "<DELETE 1> E42703 ZI");
-    assertThat(client.lastError).contains("no change has been undone");
-    check("SELECT * FROM t", "T [2, null] [3, ] <SELECT 2> ZI");
+    check("SELECT * FROM t", "T [1, a] [2, null] [3, ] <SELECT 3> ZI");
     check("SELECT * FROM t, missing", "E42P01 ZI");
     assertThat(client.lastError).contains("relation \"missing\" does not exist");
     check("CREATE TABLE t (n int)", "E42P07 ZI");
@@ -169,20 +168,9 @@ class PostgresProtocolTest extends PostgresFixture {
   }
 
   @Test
-  void rollback_failsIfItWouldHaveToUndoAChange() throws IOException {
-    check("BEGIN; SELECT x FROM t", "<BEGIN> E42703 ZE");
-    check("DELETE FROM t", "E25P02 ZE");
-    check("ROLLBACK", "<ROLLBACK> ZI");
-    check("BEGIN; DELETE FROM t WHERE n = 9; ROLLBACK", "<BEGIN> <DELETE 0> <ROLLBACK> ZI");
-    check("BEGIN; DELETE FROM t WHERE n = 1; ROLLBACK", "<BEGIN> <DELETE 1> E0A000 ZI");
-    check(
-        "BEGIN; SAVEPOINT a; DELETE FROM t WHERE n = 2; SAVEPOINT b; ROLLBACK TO b",
-        "<BEGIN> <SAVEPOINT> <DELETE 1> <SAVEPOINT> <ROLLBACK> ZT");
-    check("ROLLBACK TO a", "E0A000 ZE");
-    check("COMMIT", "E0A000 ZI");
-    check("BEGIN ISOLATION LEVEL SERIALIZABLE", "E0A000 ZI");
+  void readOnlyTransaction_refusesChanges() throws IOException {
     check("BEGIN READ ONLY; COPY t FROM STDIN", "<BEGIN> E25006 ZE");
-    check("END; DELETE FROM t", "<ROLLBACK> <DELETE 1> ZI");
+    check("END; DELETE FROM t", "<ROLLBACK> <DELETE 3> ZI");
     check("SET SESSION CHARACTERISTICS AS TRANSACTION READ ONLY; DROP TABLE t", "<SET> E25006 ZI");
   }
 
@@ -204,8 +192,9 @@ class PostgresProtocolTest extends PostgresFixture {
     check(
         "SET timezone TO 'Etc/UTC'; SET search_path = \"$user\", public; SHOW TimeZone",
         "<SET> <SET> T [Etc/UTC] <SHOW> ZI");
+    client.query("SET application_name = 'my app'");
     client.query(
-        "SET application_name = 'my app'; BEGIN; SET application_name = b; ROLLBACK; BEGIN; SET"
+        "BEGIN; SET application_name = b; ROLLBACK; BEGIN; SET"
             + " LOCAL application_name = c; COMMIT");
     assertThat(client.settings).containsEntry("application_name", "my app");
     assertThat(command("CLIENT", "LIST")).contains("name=my_app", "lib-name=postgres");

@@ -275,7 +275,14 @@ class CatalogCommandTest extends StoreServers {
 
   private static void evaluate(String query, Budget budget) {
     Relation table =
-        new Relation("trips", null, 0, 0, true, List.of(new Attribute("i", 23, -1, true, true)));
+        new Relation(
+            "trips",
+            null,
+            0,
+            0,
+            true,
+            List.of(new Attribute("i", 23, -1, true, true, null)),
+            List.of());
     new CatalogQuery(
             new CatalogCall(query, List.of(), List.of(), Map.of(), 1),
             new CatalogContents("u", Instant.EPOCH, List.of(), Map.of(), () -> List.of(table)),

@@ -146,7 +146,7 @@ class SqlChangesTest extends StoreServers {
       {"DELETE FROM t WHERE id = 1; DELETE FROM t", "-ERR "},
       {"DELETE FROM t WHERE id IN (SELECT id FROM other)", "not among the keys"},
       {"DELETE FROM other", "must be the first key"},
-      {"CREATE OR REPLACE TABLE t (id INT PRIMARY KEY)", "'PRIMARY' is not supported"},
+      {"CREATE OR REPLACE TABLE t (id INT REFERENCES u)", "'REFERENCES' is not supported"},
       {"CREATE OR REPLACE TABLE t (id DECIMAL(", "syntax error"},
       {"CREATE UNIQUE INDEX i ON t (id)", "never unique"},
       {"DROP TABLE t, u", "the end is expected"},

@@ -189,10 +189,10 @@ class SqlDriversTest extends StoreServers {
         SELECT s::INT FROM t => 22P02
         INSERT INTO t (s) VALUES ('a') => 23502
         INSERT INTO t (i) VALUES (3000000000) => 22003
-        INSERT INTO t (i) VALUES (1) ON CONFLICT DO NOTHING => 0A000
+        INSERT INTO t (i) VALUES (1) ON CONFLICT (i) DO NOTHING => 42P10
         DELETE FROM t WHERE i = 1 RETURNING i => 0A000
-        CREATE TABLE t (i INT PRIMARY KEY) => 0A000
-        CREATE TABLE t (i INT, UNIQUE (i)) => 0A000
+        CREATE TABLE t (i INT CHECK (i > 0)) => 0A000
+        CREATE TABLE t (i INT, FOREIGN KEY (i) REFERENCES u) => 0A000
         CREATE UNIQUE INDEX u ON t (i) => 0A000
         DROP TABLE other.t => 0A000
         SELECT COUNT(*) FROM t => [[1]]

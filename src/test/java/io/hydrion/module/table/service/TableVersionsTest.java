@@ -32,7 +32,9 @@ class TableVersionsTest extends StoreServers {
   private static final Schema SCHEMA = Schema.builder().column("n", Type.I64).build();
 
   private static String refusal(String format) {
-    return "the format '" + format + "' has version 2, and this build knows only up to 1";
+    int known = format.equals("table") ? 2 : 1;
+    return "the format '%s' has version %s, and this build knows only up to %s"
+        .formatted(format, known + 1, known);
   }
 
   private static String apply(HydrionClient client, String mode, byte[] part) {
@@ -45,7 +47,7 @@ class TableVersionsTest extends StoreServers {
     TableCodec.save(Table.empty(SCHEMA), out);
     byte[] bytes = out.toByteArray();
     assertThat(bytes).startsWith('H', 'Y', 'L', 1);
-    bytes[3] = 2;
+    bytes[3] = 3;
     assertThatThrownBy(() -> TableCodec.load(new ByteArrayInputStream(bytes), size -> {}))
         .isInstanceOf(NewerFormatException.class)
         .hasMessageStartingWith(refusal("table"));
@@ -56,7 +58,7 @@ class TableVersionsTest extends StoreServers {
     HydrionClient client = start("primary").client();
     script(client, "TABLE.CREATE t SCHEMA 1 n I64");
     byte[] definition = TableLog.definition(new TableLog.Definition(SCHEMA));
-    definition[3] = 2;
+    definition[3] = 3;
     for (String mode : List.of("NEW", "REPLACE", "APPEND")) {
       assertThat(apply(client, mode, definition)).startsWith("-ERR " + refusal("table"));
     }
@@ -73,7 +75,7 @@ class TableVersionsTest extends StoreServers {
     try (Stream<Path> files = Files.list(directory.resolve("primary/appendonlydir"))) {
       log = files.filter(file -> file.toString().contains("incr")).findAny().orElseThrow();
     }
-    String change = "*4\r\n$11\r\nTABLE.APPLY\r\n$1\r\nt\r\n$3\r\nNEW\r\n$4\r\nHYL\2\r\n";
+    String change = "*4\r\n$11\r\nTABLE.APPLY\r\n$1\r\nt\r\n$3\r\nNEW\r\n$4\r\nHYL\3\r\n";
     Files.write(log, Bytes.of(change), StandardOpenOption.APPEND);
     assertThatThrownBy(() -> start("primary", "appendonly yes", "aof-load-failing yes"))
         .hasStackTraceContaining(refusal("table"));

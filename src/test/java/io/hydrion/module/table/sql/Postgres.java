@@ -129,6 +129,11 @@ final class Postgres implements AutoCloseable {
         .start();
   }
 
+  /** Opens another session of PostgreSQL. */
+  Connection connect() throws SQLException {
+    return DriverManager.getConnection(connection.getMetaData().getURL());
+  }
+
   /** Runs a statement in PostgreSQL alone, and returns how many rows it has changed. */
   long change(String sql) throws SQLException {
     try (Statement statement = connection.createStatement()) {

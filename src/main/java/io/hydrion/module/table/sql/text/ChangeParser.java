@@ -18,7 +18,9 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -28,7 +30,7 @@ final class ChangeParser {
   /** Words that begin a feature of SQL that tables lack, as opposed to a syntax error. */
   private static final Pattern UNSUPPORTED =
       Pattern.compile(
-          "(?i)PRIMARY|FOREIGN|UNIQUE|CHECK|CONSTRAINT|REFERENCES|DEFAULT|GENERATED|COLLATE|LIKE|RETURNING|ON|FROM|USING|CASCADE|TEMP(ORARY)?|INDEX|SCHEMA|DATABASE");
+          "(?i)PRIMARY|FOREIGN|UNIQUE|DEFERRABLE|CHECK|CONSTRAINT|REFERENCES|DEFAULT|GENERATED|COLLATE|LIKE|RETURNING|ON|FROM|USING|CASCADE|TEMP(ORARY)?|INDEX|SCHEMA|DATABASE");
 
   /**
    * The maximum length of a numeric literal that is parsed exactly. Longer literals become a
@@ -64,8 +66,8 @@ final class ChangeParser {
       change = new SqlChange.Update(table, table, List.of(), List.of(), new Fragment("TRUE"));
     } else if (in.isAt("CREATE", "UNIQUE") || in.isAt("DROP", "INDEX")) {
       throw SqlState.FEATURE_NOT_SUPPORTED.error(
-          "an index is never unique and has no name: use CREATE INDEX, or TABLE.INDEX key column"
-              + " DROP");
+          "an index is never unique and has no name: use UNIQUE in CREATE TABLE, CREATE INDEX, or"
+              + " TABLE.INDEX key column DROP");
     } else if (in.accept("CREATE", "INDEX")) {
       change = createIndex();
     } else if (in.accept("CREATE")) {
@@ -91,26 +93,53 @@ final class ChangeParser {
   private SqlChange insert() {
     expect("INTO");
     String table = table();
+    String alias = in.accept("AS") ? in.nameAsWritten() : table;
     boolean isQuery = in.isAt("(", "SELECT") || in.isAt("(", "WITH") || in.isAt("(", "(");
     List<String> columns =
         in.isAt("(") && !isQuery ? distinct(bracketed(in::nameAsWritten)) : List.of();
+    AtomicReference<SqlChange.@Nullable OnConflict> onConflict = new AtomicReference<>();
+    Consumer<ChangeParser> end =
+        rest -> {
+          onConflict.set(rest.onConflict(table, alias));
+          rest.finish();
+        };
+    SqlChange.RowSource source;
     if (in.accept("VALUES")) {
       SqlToken first = in.peek(0);
-      return new SqlChange.Insert(
-          table,
-          columns,
-          new SqlChange.Tuples(() -> new ChangeParser(text, parameters).rows(first)));
+      source = new SqlChange.Tuples(() -> new ChangeParser(text, parameters).rows(first, end));
+    } else {
+      source =
+          columns.isEmpty() && in.accept("DEFAULT", "VALUES") ? new SqlChange.Default() : query();
+      end.accept(this);
     }
-    Fragment query = query();
-    finish();
-    return new SqlChange.Insert(table, columns, query);
+    return new SqlChange.Insert(table, columns, source, onConflict::get);
+  }
+
+  private SqlChange.@Nullable OnConflict onConflict(String table, String alias) {
+    if (!in.accept("ON", "CONFLICT")) {
+      return null;
+    }
+    String constraint = in.accept("ON", "CONSTRAINT") ? in.name() : null;
+    List<String> columns =
+        constraint == null && in.isAt("(") ? bracketed(in::nameAsWritten) : List.of();
+    expect("DO");
+    if (in.accept("NOTHING")) {
+      return new SqlChange.OnConflict(constraint, columns, null);
+    } else if (in.isAt("UPDATE") && constraint == null && columns.isEmpty()) {
+      throw SqlState.SYNTAX_ERROR.error(
+          "ON CONFLICT DO UPDATE needs the columns or the name of a key");
+    }
+    expect("UPDATE");
+    return new SqlChange.OnConflict(constraint, columns, assignments(table, alias));
   }
 
   /**
    * Parses one row at a time, so that a long list takes little memory, and no time while the table
    * is locked.
+   *
+   * @param end parses what follows the last row
    */
-  private Iterator<List<Operand>> rows(SqlToken first) {
+  private Iterator<List<Operand>> rows(SqlToken first, Consumer<ChangeParser> end) {
     parameters.checkCount(SqlStatements.parameterCount(text));
     in.seek(first);
     return new Iterator<>() {
@@ -127,7 +156,7 @@ final class ChangeParser {
         List<Operand> row = bracketed(ChangeParser.this::operand);
         hasNext = in.accept(",");
         if (!hasNext) {
-          finish();
+          end.accept(ChangeParser.this);
         }
         return row;
       }
@@ -137,6 +166,10 @@ final class ChangeParser {
   private SqlChange update() {
     String table = table();
     String alias = in.accept("AS") || !in.isAt("SET") ? in.nameAsWritten() : table;
+    return assignments(table, alias);
+  }
+
+  private SqlChange.Update assignments(String table, String alias) {
     expect("SET");
     List<String> columns = new ArrayList<>();
     List<Operand> values = new ArrayList<>();
@@ -181,25 +214,8 @@ final class ChangeParser {
     if (in.accept("AS")) {
       return new SqlChange.Create(table, ifExists, query());
     }
-    Schema.Builder schema = Schema.builder();
-    bracketed(() -> column(schema));
-    return new SqlChange.Create(table, ifExists, new SqlChange.Columns(schema.build()));
-  }
-
-  private Schema.Builder column(Schema.Builder schema) {
-    if (in.isAt("LIKE") || in.isAt("CONSTRAINT") || in.peek(1).is("KEY") || in.peek(1).is("(")) {
-      throw unexpected("a column");
-    }
-    String name = SourceText.checkNewName(in.name());
-    String written = TypeNames.read(in);
-    Type type = TypeNames.ofColumn(written);
-    boolean hasDictionary = in.accept("DICT");
-    return schema.add(
-        name,
-        type,
-        in.accept("NULL") || !in.accept("NOT", "NULL"),
-        hasDictionary,
-        TypeNames.maxLength(written));
+    Schema schema = new TableElements(this, in, table).read();
+    return new SqlChange.Create(table, ifExists, new SqlChange.Columns(schema));
   }
 
   private static List<String> distinct(List<String> columns) {
@@ -230,7 +246,11 @@ final class ChangeParser {
   }
 
   private boolean isAfterQuery() {
-    return in.isAtEnd() || in.isAt(";") || in.isAt("RETURNING");
+    return in.isAtEnd()
+        || in.isAt(";")
+        || in.isAt("RETURNING")
+        || (in.isAt("ON", "CONFLICT")
+            && (in.peek(2).is("(") || in.peek(2).is("ON") || in.peek(2).is("DO")));
   }
 
   private boolean isAfterValue() {
@@ -238,7 +258,7 @@ final class ChangeParser {
   }
 
   /** Consumes at least one token, and stops where a condition holds outside all brackets. */
-  private List<SqlToken> tokensUntil(BooleanSupplier isDone) {
+  List<SqlToken> tokensUntil(BooleanSupplier isDone) {
     List<SqlToken> tokens = new ArrayList<>();
     for (int depth = 0; !in.isAtEnd() && (depth > 0 || !isDone.getAsBoolean()); ) {
       count();
@@ -279,6 +299,9 @@ final class ChangeParser {
   }
 
   private Operand operand() {
+    if (in.accept("DEFAULT")) {
+      return new SqlChange.Default();
+    }
     List<SqlToken> tokens = tokensUntil(this::isAfterValue);
     Constant constant = constant(tokens);
     return constant == null ? fragment(tokens) : constant;
@@ -288,7 +311,7 @@ final class ChangeParser {
    * Reads a literal or a placeholder, also with the cast and the brackets that drivers add. Returns
    * null for any other expression, which then needs the planner.
    */
-  private @Nullable Constant constant(List<SqlToken> all) {
+  @Nullable Constant constant(List<SqlToken> all) {
     boolean isBracketed = all.size() > 2 && all.getFirst().is("(") && all.getLast().is(")");
     List<SqlToken> tokens = isBracketed ? all.subList(1, all.size() - 1) : all;
     SqlToken first = tokens.getFirst();
@@ -300,6 +323,11 @@ final class ChangeParser {
         && (first.is("-") || first.is("+"))
         && second.kind() == SqlToken.Kind.NUMBER) {
       return number(first.text() + second.text());
+    }
+    if (tokens.size() == 2
+        && first.kind() == SqlToken.Kind.WORD
+        && second.kind() == SqlToken.Kind.STRING) {
+      return cast(second, new SqlLexer(first.text()));
     }
     return second.is("::")
         ? cast(first, new SqlLexer(text.substring(second.end(), tokens.getLast().end())))
@@ -352,7 +380,7 @@ final class ChangeParser {
 
   // ---- tokens
 
-  private <T> List<T> bracketed(Supplier<T> item) {
+  <T> List<T> bracketed(Supplier<T> item) {
     expect("(");
     List<T> items = new ArrayList<>();
     do {
@@ -373,13 +401,13 @@ final class ChangeParser {
     return TableName.readAsWritten(in);
   }
 
-  private void expect(String word) {
+  void expect(String word) {
     if (!in.accept(word)) {
       throw unexpected("'" + word + "'");
     }
   }
 
-  private TableException unexpected(String wanted) {
+  TableException unexpected(String wanted) {
     String found = in.peek(0).text();
     return UNSUPPORTED.matcher(found).matches()
         ? SqlState.FEATURE_NOT_SUPPORTED.error(

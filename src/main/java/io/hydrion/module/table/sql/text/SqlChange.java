@@ -6,6 +6,8 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
 import java.util.List;
 import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** A statement that changes a table. The queries and expressions in it are still text. */
 public sealed interface SqlChange {
@@ -27,6 +29,9 @@ public sealed interface SqlChange {
 
   /** A literal or a placeholder, which is read as a value of its column's type. */
   record Constant(Function<Type, Expression.Literal> as) implements Operand {}
+
+  /** The word DEFAULT in place of a value, or DEFAULT VALUES in place of the rows. */
+  record Default() implements Operand, RowSource {}
 
   /** Where the rows of an INSERT or a CREATE TABLE come from. */
   sealed interface RowSource {}
@@ -66,8 +71,23 @@ public sealed interface SqlChange {
    * A parsed INSERT statement.
    *
    * @param columns the target columns, or empty for all columns
+   * @param onConflict returns null without that clause. It follows the {@link Tuples}, so read
+   *     those first.
    */
-  record Insert(String table, List<String> columns, RowSource source) implements SqlChange {}
+  record Insert(
+      String table,
+      List<String> columns,
+      RowSource source,
+      Supplier<@Nullable OnConflict> onConflict)
+      implements SqlChange {}
+
+  /**
+   * An ON CONFLICT clause. It is about the key with a name or with some columns, or else about all
+   * keys.
+   *
+   * @param update null for DO NOTHING
+   */
+  record OnConflict(@Nullable String constraint, List<String> columns, @Nullable Update update) {}
 
   /**
    * A parsed UPDATE, with one value per assigned column, or a DELETE, which has no columns or

@@ -139,7 +139,7 @@ final class TableFinder {
       case "TABLE" -> beginIf(scope.clause != Clause.SELECT, Clause.FROM);
       case "UNION", "EXCEPT", "INTERSECT" ->
           scope.clause = in.isAt("(") ? scope.clause : Clause.NONE;
-      case "WHERE", "GROUP", "HAVING", "WINDOW", "QUALIFY", "ORDER", "LIMIT", "VALUES" -> {
+      case "WHERE", "GROUP", "HAVING", "WINDOW", "QUALIFY", "ORDER", "LIMIT", "VALUES", "DO" -> {
         // A select list may contain these words, as in WITHIN GROUP.
         scope.clause = scope.clause == Clause.SELECT ? Clause.SELECT : Clause.OTHER;
       }

@@ -14,6 +14,7 @@ public final class TypeNames {
       Pattern.compile("(VARCHAR|(VAR)?BINARY|TEXT)\\(\\d+\\)|TIMESTAMP(TZ)?\\(6\\)|FLOAT\\(53\\)");
 
   private static final Pattern LIMITED = Pattern.compile("VARCHAR\\((\\d{1,9})\\)");
+  private static final Pattern FIXED = Pattern.compile("CHAR(?:ACTER)?(?:\\(([1-9]\\d{0,8})\\))?");
 
   private TypeNames() {}
 
@@ -83,6 +84,12 @@ public final class TypeNames {
   static int maxLength(String written) {
     Matcher limited = LIMITED.matcher(written);
     return limited.matches() ? Integer.parseInt(limited.group(1)) : 0;
+  }
+
+  /** Returns the n in a CHAR(n) from {@link #read}, or 0 for any other type. */
+  static int fixedLength(String written) {
+    Matcher fixed = FIXED.matcher(written);
+    return !fixed.matches() ? 0 : fixed.group(1) == null ? 1 : Integer.parseInt(fixed.group(1));
   }
 
   /** Like {@link #parse}, for a result of {@link #read}. */

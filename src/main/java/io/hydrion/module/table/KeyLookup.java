@@ -1,0 +1,135 @@
+package io.hydrion.module.table;
+
+import io.hydrion.memory.Budget;
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.SqlState;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.ValueText;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.util.text.Printable;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.StringJoiner;
+import java.util.function.LongPredicate;
+
+/**
+ * Finds a table's rows by the values of a {@link UniqueKey}, and finds duplicates. Not thread-safe.
+ */
+public final class KeyLookup {
+  private static final int SHOWN_MAX = 64;
+
+  private final Table table;
+  private final UniqueKey key;
+  private final List<Column> columns;
+  private final List<ColumnBuilder> stored = new ArrayList<>();
+  private final Scratch scratch = new Scratch();
+
+  public KeyLookup(Table table, UniqueKey key) {
+    this.table = table;
+    this.key = key;
+    columns = table.schema().columns(key.columns());
+    columns.forEach(column -> stored.add(new ColumnBuilder(column.type(), Budget.NONE)));
+  }
+
+  /**
+   * Returns the number of the row that has the values at a position of the vectors, or -1.
+   *
+   * @param values a vector for each column of the key
+   */
+  public long find(Vector[] values, int position) {
+    return table.find(key.columns(), values, position, row -> matches(row, values, position));
+  }
+
+  private boolean matches(long row, Vector[] values, int position) {
+    boolean matches = table.snapshot().has(row);
+    for (int i = 0; matches && i < values.length; i++) {
+      ColumnBuilder value = stored.get(i);
+      value.clear();
+      table.snapshot().copy(columns.get(i), row, scratch, value);
+      Vector one = value.view();
+      matches = !one.isNull(0) && one.compare(0, values[i], position) == 0;
+    }
+    return matches;
+  }
+
+  /**
+   * Fails if a row that a version has gained since an earlier one duplicates another of its rows.
+   * The time is linear in the number of those rows.
+   */
+  public static void checkAdded(Table before, Table after) {
+    TableSnapshot added = after.snapshot().from(before.nextRow());
+    for (UniqueKey key : after.schema().keys()) {
+      KeyLookup old = new KeyLookup(before, key);
+      KeyLookup all = new KeyLookup(after, key);
+      all.check(
+          added,
+          before.nextRow(),
+          (values, position, own) -> {
+            // Both lookups stop at a key's newest row, instead of visiting its deleted versions.
+            LongPredicate isNewest = row -> row == own || all.matches(row, values, position);
+            long newest = after.find(key.columns(), values, position, isNewest);
+            return newest >= 0
+                && (newest != own || after.snapshot().has(old.find(values, position)));
+          });
+    }
+  }
+
+  /**
+   * Fails if a row has the same key as one in another table with the same schema.
+   *
+   * @param firstRow the rows with lower numbers are not checked
+   * @param counts tests the number of the row in the other table
+   */
+  public static void checkAgainst(
+      TableSnapshot rows, long firstRow, Table other, LongPredicate counts) {
+    for (UniqueKey key : other.schema().keys()) {
+      KeyLookup lookup = new KeyLookup(other, key);
+      lookup.check(
+          rows.from(firstRow),
+          firstRow,
+          (values, position, own) -> {
+            long found = lookup.find(values, position);
+            return found >= 0 && counts.test(found);
+          });
+    }
+  }
+
+  private interface RowTest {
+    boolean isDuplicate(Vector[] values, int position, long row);
+  }
+
+  private void check(TableSnapshot rows, long firstRow, RowTest test) {
+    for (RowGroup group : rows.groups()) {
+      int skipped = Math.clamp(firstRow - group.firstRow(), 0, group.size());
+      for (int from = skipped / Scratch.ROWS * Scratch.ROWS;
+          from < group.size();
+          from += Scratch.ROWS) {
+        Scratch.Mark mark = scratch.mark();
+        int n = Math.min(Scratch.ROWS, group.size() - from);
+        Vector[] values = group.read(columns, from, n, scratch);
+        for (int i = Math.max(0, skipped - from); i < n; i++) {
+          if (!group.isDeleted(from + i)
+              && test.isDuplicate(values, i, group.firstRow() + from + i)) {
+            throw violation(values, i);
+          }
+        }
+        scratch.release(mark);
+      }
+    }
+  }
+
+  private TableException violation(Vector[] values, int position) {
+    StringJoiner shown = new StringJoiner(", ");
+    for (int i = 0; i < values.length; i++) {
+      byte[] text = ValueText.format(values[i], position);
+      String start =
+          new String(text, 0, Math.min(text.length, 8 * SHOWN_MAX), StandardCharsets.UTF_8);
+      shown.add(
+          columns.get(i).name() + " = " + Printable.line(Printable.abbreviate(start, SHOWN_MAX)));
+    }
+    return SqlState.UNIQUE_VIOLATION.error(
+        "duplicate key value violates unique constraint \"%s\": %s", key.name(), shown);
+  }
+}

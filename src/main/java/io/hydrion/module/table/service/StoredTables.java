@@ -1,0 +1,185 @@
+package io.hydrion.module.table.service;
+
+import io.hydrion.command.MemoryCheck;
+import io.hydrion.execution.Request;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.module.table.Table;
+import io.hydrion.module.table.format.TableLog;
+import io.hydrion.module.table.format.TableLog.Definition;
+import io.hydrion.module.table.format.TableLog.Part;
+import io.hydrion.module.table.service.TableChanges.Built;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The tables in the keyspace. Each change is encoded by {@link TableLog}, and is propagated as
+ * TABLE.APPLY. Thread-safe.
+ */
+final class StoredTables implements Workspace {
+  private final SqlTransactions transactions;
+
+  StoredTables(SqlTransactions transactions) {
+    this.transactions = transactions;
+  }
+
+  @Override
+  public @Nullable TableValue lookUp(Request request, int key, boolean toChange) {
+    Entry entry = request.key(key);
+    boolean exists = toChange ? request.db().write(entry) : request.db().read(entry);
+    return exists ? TableAccess.table(request, entry) : null;
+  }
+
+  @Override
+  public @Nullable View view(Request request, String name) {
+    return View.find(request, name);
+  }
+
+  @Override
+  public List<View> views(Request request) {
+    return View.among(request.keyspace().catalog().entries())
+        .filter(view -> view.entry().database() == request.db().index())
+        .toList();
+  }
+
+  /**
+   * The size after an update is checked afterwards, because its old rows may or may not be freed.
+   */
+  @Override
+  public void apply(Request request, int key, TableValue table, RowChange change) {
+    if (change.isEmpty()) {
+      return;
+    }
+    Part part = change.part();
+    if (part.onlyInserts()) {
+      checkSize(request, table.version().memoryBytesWith(change.inserted(), part.bytes().length));
+    }
+    requireRoomInLog(request, part.bytes().length);
+    if (change.inserted() > 0) {
+      table.checkKeys(part);
+    }
+    TableValue next = table.with(part);
+    if (!part.onlyInserts() && change.inserted() > 0) {
+      checkSize(request, next.bytes());
+    }
+    append(request, key, next, List.of(part.bytes()));
+  }
+
+  /** Applies a change that neither violates a key nor needs memory, and returns the new version. */
+  TableValue append(Request request, int key, TableValue table, Part part) {
+    requireRoomInLog(request, part.bytes().length);
+    TableValue next = table.with(part);
+    append(request, key, next, List.of(part.bytes()));
+    return next;
+  }
+
+  /** Stores the next version of a table, and propagates the parts that lead to it. */
+  void append(Request request, int key, TableValue next, List<byte[]> parts) {
+    set(request, key, next, true);
+    parts.forEach(part -> log(request, key, "APPEND", part));
+  }
+
+  @Override
+  public void store(Request request, int key, Built built, boolean keepsExpiry) {
+    if (!request.db().write(request.key(key))) {
+      refuseView(request, key);
+    }
+    checkSize(request, built.table().bytes());
+    requireRoomInLog(request, built.loggedBytes());
+    storeUnchecked(request, key, built, keepsExpiry);
+  }
+
+  void storeUnchecked(Request request, int key, Built built, boolean keepsExpiry) {
+    set(request, key, built.table(), keepsExpiry);
+    log(request, key, keepsExpiry ? "REPLACE" : "NEW", built.parts().getFirst());
+    built.parts().stream().skip(1).forEach(part -> log(request, key, "APPEND", part));
+  }
+
+  @Override
+  public void drop(Request request, int key) {
+    Entry entry = request.writeKey(key);
+    transactions.beforeChange(request, entry, null);
+    request.db().delete(entry, "del");
+    request.propagation().deletionEffect(key, false);
+  }
+
+  @Override
+  public void addIndex(Request request, int key, String column) {
+    TableValue table = require(request, key, true);
+    Definition now = Definition.of(table.version());
+    Set<Integer> indexed = new HashSet<>(now.indexed());
+    if (indexed.add(now.schema().column(column).id())) {
+      checkSize(request, table.bytes() + Table.INDEXED_ROW_BYTES * table.version().liveRows());
+      define(request, key, table, now.withIndexes(indexed));
+    }
+  }
+
+  void define(Request request, int key, TableValue table, Definition next) {
+    Set<Integer> left = new HashSet<>(next.indexed());
+    left.removeIf(id -> next.schema().columns().stream().noneMatch(column -> column.id() == id));
+    append(request, key, table, table.decode(TableLog.definition(next.withIndexes(left))));
+  }
+
+  /**
+   * Implements TABLE.APPLY, which replays a table change from the append log or the replication
+   * stream.
+   */
+  void replay(Request request, RespWriter out) {
+    if (request.is(2, "append")) {
+      TableValue table = require(request, 1, true);
+      Part part = table.decode(request.copy(3));
+      if (!request.isReplaying() && !part.isDefinition()) {
+        table.checkKeys(part);
+      }
+      set(request, 1, table.with(part), true);
+    } else if (request.is(2, "new") || request.is(2, "replace")) {
+      Table empty = TableLog.read(List.of(request.copy(3)), () -> {});
+      set(request, 1, new TableValue(empty), request.is(2, "replace"));
+    } else {
+      throw new CommandError(Errors.SYNTAX);
+    }
+    out.ok();
+  }
+
+  private void set(Request request, int key, TableValue table, boolean keepsExpiry) {
+    Entry entry = request.key(key);
+    boolean exists = request.db().write(entry);
+    transactions.beforeChange(request, entry, table);
+    request
+        .db()
+        .setObject(entry, table, exists && keepsExpiry ? entry.expireAt() : Partition.NEVER);
+  }
+
+  private static void log(Request request, int key, String mode, byte[] part) {
+    request
+        .propagation()
+        .effect(4)
+        .word("TABLE.APPLY")
+        .argument(request, key)
+        .word(mode)
+        .bytes(part);
+  }
+
+  static boolean hasRoomInLog(Request request, long bytes) {
+    return request.isReplaying() || request.worker().effects().hasRoom(bytes);
+  }
+
+  static void requireRoomInLog(Request request, long bytes) {
+    if (!hasRoomInLog(request, bytes)) {
+      throw NoMemoryException.forWork(bytes);
+    }
+  }
+
+  static void checkSize(Request request, long bytes) {
+    if (bytes > MemoryCheck.valueBytesMax(request)) {
+      throw new CommandError("OOM the table would not fit into maxmemory");
+    }
+    request.db().requireFit(bytes);
+  }
+}

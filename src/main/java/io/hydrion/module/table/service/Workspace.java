@@ -1,0 +1,80 @@
+package io.hydrion.module.table.service;
+
+import io.hydrion.execution.Request;
+import io.hydrion.module.table.cpu.TableUpdates;
+import io.hydrion.module.table.data.SqlState;
+import io.hydrion.module.table.format.TableLog;
+import io.hydrion.module.table.format.TableLog.Part;
+import io.hydrion.module.table.service.TableChanges.Built;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The tables and views as one command sees and changes them: the {@link StoredTables}, or the
+ * {@link PrivateTables} of an SQL transaction. A key is given by the index of its argument, and its
+ * lock is held.
+ */
+sealed interface Workspace permits StoredTables, PrivateTables {
+  /**
+   * The rows that a statement deletes and inserts.
+   *
+   * @param hasRead whether they depend on the rows that the table had
+   */
+  record RowChange(Part part, long inserted, boolean hasRead) {
+    static RowChange of(TableValue table, TableUpdates.Change rows, boolean hasRead) {
+      return new RowChange(
+          table.decode(TableLog.change(rows.deleted(), rows.inserted())),
+          rows.inserted().size(),
+          hasRead);
+    }
+
+    boolean isEmpty() {
+      return inserted == 0 && part.onlyInserts();
+    }
+  }
+
+  /** Returns the table at a key, or null if the key does not exist. */
+  @Nullable TableValue lookUp(Request request, int key, boolean toChange);
+
+  /** Returns the view with a name, or null. */
+  @Nullable View view(Request request, String name);
+
+  /** Returns the views of the selected database, sorted by name. */
+  List<View> views(Request request);
+
+  /** Applies a change to the table that {@link #lookUp} returns, unless it violates a key. */
+  void apply(Request request, int key, TableValue table, RowChange change);
+
+  /** Creates or replaces a table. */
+  void store(Request request, int key, Built built, boolean keepsExpiry);
+
+  /** Drops a table that exists. */
+  void drop(Request request, int key);
+
+  /** Creates the index on a column, unless it exists. */
+  void addIndex(Request request, int key, String column);
+
+  /** Like {@link #lookUp}, but fails if the key does not exist. */
+  default TableValue require(Request request, int key, boolean toChange) {
+    TableValue table = lookUp(request, key, toChange);
+    if (table == null) {
+      refuseView(request, key);
+      throw TableAccess.missing(request, key);
+    }
+    return table;
+  }
+
+  default boolean isView(Request request, int key) {
+    String name = request.utf8(key);
+    return name != null && view(request, name) != null;
+  }
+
+  /** Fails if a key that is to be used as a table is the name of a view. */
+  default void refuseView(Request request, int key) {
+    if (isView(request, key)) {
+      throw SqlState.WRONG_OBJECT_TYPE.error(
+          "'%s' is a view: only SELECT, CREATE OR REPLACE VIEW and DROP VIEW work on it",
+          TableArguments.tableName(request, key));
+    }
+  }
+}
