@@ -15,7 +15,6 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -95,8 +94,8 @@ class WrittenValuesTest {
               TABLE.CREATE a SCHEMA 7 b BOOL i I32 NULL l I64 f F32 d F64 m DECIMAL(10,2) t TEXT DICT
               TABLE.INSERT a NULL - ROWS 2 true - 9007199254740993 1.5 0.1 12.34 x false 7 0 0 0 0 x
               TABLE.INDEX a t
-              TABLE.CREATE b SCHEMA 5 d DATE s TIMESTAMP z TIMESTAMPTZ t TEXT y BYTES
-              TABLE.INSERT b ROWS 1 2026-01-05 "2026-01-05 10:00:00" "2026-01-05 10:00:00+02" text bytes
+              TABLE.CREATE b SCHEMA 7 d DATE s TIMESTAMP z TIMESTAMPTZ t TEXT y BYTES n NUMERIC k I16 TRIM t DEFAULT t x PRIMARY p 1 k UNIQUE u 2 t d
+              TABLE.INSERT b ROWS 1 2026-01-05 "2026-01-05 10:00:00" "2026-01-05 10:00:00+02" text bytes -12.50 7
               """));
 
   private Hydrion server;
@@ -122,21 +121,9 @@ class WrittenValuesTest {
     Object name = KeptSamples.run(server, "DEL a b\n" + COMMANDS.get(type.moduleName()) + "TYPE a");
     assertThat(name).isEqualTo(type.name());
     FormatVersion format =
-        type.equals(TableValue.TYPE) // has its version in its bytes, the oldest that can hold it
-            ? new FormatVersion(TableLog.FORMAT.name(), 1)
+        type.equals(TableValue.TYPE) // has its version in its bytes
+            ? TableLog.FORMAT
             : new FormatVersion(type.moduleName(), type.version());
     KeptSamples.check(format, KeptSamples.values(server, "a", "b"));
-  }
-
-  @Test
-  void tableWithConstraints_hasTheBytesOfItsVersion() throws IOException {
-    KeptSamples.run(
-        server,
-        """
-        DEL a
-        TABLE.CREATE a SCHEMA 2 i I32 t VARCHAR(2) NULL TRIM t DEFAULT t x PRIMARY p 1 i UNIQUE u 2 t i
-        TABLE.INSERT a ROWS 1 7 y
-        """);
-    KeptSamples.check(TableLog.FORMAT, KeptSamples.values(server, "a"));
   }
 }

@@ -148,7 +148,7 @@ final class HashIndex {
       case LONG -> mix(values.longs()[row]);
       // Adding 0.0 turns -0.0 into 0.0, and all NaNs map to the same bits.
       case DOUBLE -> mix(Double.doubleToLongBits(values.doubles()[row] + 0.0));
-      case BYTES -> values.pool().hash(values.entry(row), seed);
+      case BYTES -> values.hash(row, seed);
     };
   }
 

@@ -7,6 +7,7 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.encoding.OpenSegment;
 import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expression.Input;
 import io.hydrion.module.table.plan.AggregateCall;
 import java.util.List;
 import java.util.Objects;
@@ -25,7 +26,7 @@ final class DistinctAccumulator extends Accumulator {
 
   DistinctAccumulator(AggregateCall call, Budget memory) {
     Expression argument = Objects.requireNonNull(call.argument());
-    inner = of(AggregateCall.of(call.kind(), argument), memory);
+    inner = of(AggregateCall.of(call.kind(), new Input(0, argument.type())), memory);
     seen = new KeyTable(List.of(Type.I64, argument.type()), memory);
     groups = new ColumnBuilder(Type.I64, memory);
     values = new ColumnBuilder(argument.type(), memory);

@@ -2,15 +2,15 @@ package io.hydrion.module.table.expression;
 
 /**
  * The scalar functions. All but {@link #CONCAT} are NULL when an argument is. Integers are computed
- * as I64, floating-point numbers as F64, decimals with 18 digits; overflow and division by zero are
- * errors.
+ * as I64, floating-point numbers as F64, and decimals as NUMERIC, unless {@link FixedPoint} has
+ * rewritten them; overflow and division by zero are errors.
  */
 public enum Function {
   ADD,
   SUBTRACT,
   /** Multiplication. For decimals, the result's scale is the sum of the operands' scales. */
   MULTIPLY,
-  /** Floating-point division by a constant that is not zero, which cannot fail. */
+  /** Division of NUMERIC values, or of floats by a constant that is not zero. */
   DIVIDE,
   /** Floating-point division by any other divisor. */
   CHECKED_DIVIDE,
@@ -24,16 +24,22 @@ public enum Function {
   FLOOR,
   CEIL,
   /**
-   * Rounds half away from zero, to a constant number of decimal places. A negative number rounds to
-   * tens, hundreds and so on.
+   * Rounds half away from zero, to a number of decimal places, which only for a NUMERIC need not be
+   * constant. A negative number rounds to tens, hundreds and so on.
    */
   ROUND,
   /** Rounds an F64 to a whole number, and halves to the even one. */
   ROUND_EVEN,
+  /** Rounds a NUMERIC towards zero, to a number of decimal places. */
+  TRUNC,
+  /** Gives a NUMERIC a smaller scale, which drops only zeros. See {@link FixedPoint}. */
+  WITH_SCALE,
   SQRT,
   EXP,
   LN,
   LOG10,
+  /** The logarithm of the second argument, to the base of the first. */
+  LOG,
   POWER,
   LOWER,
   UPPER,
@@ -87,7 +93,8 @@ public enum Function {
   REGEXP_REPLACE,
   /** Casts the argument to the call's result type, giving NULL instead of an error. */
   TRY_CAST,
-
+  /** Tests whether a scalar subquery's count of rows is 1. A larger count is an error. */
+  SINGLE_ROW,
   /** The 1-based position of the second string in the first, or 0. */
   STRPOS,
   /**

@@ -55,12 +55,12 @@ public final class TableLog {
   public static final FormatVersion FORMAT = new FormatVersion("table", 2);
 
   /** The format of a part that deletes and inserts rows. Its version stays below 256. */
-  public static final FormatVersion ROWS_FORMAT = new FormatVersion("table rows", 1);
-
-  private static final int ROWS = ROWS_FORMAT.current();
+  public static final FormatVersion ROWS_FORMAT = new FormatVersion("table rows", 2);
 
   private static final int MAGIC = 0x4c_59_48;
   private static final int MAGIC_BITS = 24;
+
+  private static final int ROWS = 1;
 
   private static final int BUFFER = 1024;
 
@@ -101,7 +101,7 @@ public final class TableLog {
    * that replicas of earlier builds get the tables that they can have.
    */
   public static int versionOf(Schema schema) {
-    return schema.hasConstraints() ? 2 : 1;
+    return schema.hasConstraints() ? 2 : version(schema);
   }
 
   // ---- writing
@@ -152,6 +152,24 @@ public final class TableLog {
     return bytes.toByteArray();
   }
 
+  /**
+   * Returns the lowest version of both formats that has a schema's types, so that older replicas
+   * can follow as long as possible. Version 2 adds I16, and makes NUMERIC exact.
+   */
+  private static int version(Schema schema) {
+    for (Column column : schema.columns()) {
+      if (isOfVersion2(column.type())
+          || column.retyped().stream().anyMatch(old -> isOfVersion2(old.type()))) {
+        return 2;
+      }
+    }
+    return 1;
+  }
+
+  private static boolean isOfVersion2(Type type) {
+    return type.isNumeric() || type.equals(Type.I16);
+  }
+
   /** Encodes a change record that redefines a table's columns. */
   public static byte[] definition(Definition definition) {
     return part(
@@ -185,7 +203,7 @@ public final class TableLog {
     rows.check();
     return part(
         out -> {
-          out.write(ROWS);
+          out.write(version(rows.schema()));
           writeRanges(deleted, out);
           out.write((rows.size() + RowGroup.ROWS - 1) / RowGroup.ROWS);
           for (int from = 0; from < rows.size(); from += RowGroup.ROWS) {
@@ -203,7 +221,7 @@ public final class TableLog {
   public static byte[] change(long[] deleted, TableSnapshot inserted, Budget memory) {
     return part(
         out -> {
-          out.write(ROWS);
+          out.write(version(inserted.schema()));
           writeRanges(deleted, out);
           out.write(inserted.groups().size());
           for (RowGroup group : inserted.groups()) {
@@ -262,6 +280,7 @@ public final class TableLog {
     private final ByteWriter out = new ByteWriter(bytes);
     private int length = 3 * Integer.BYTES;
     private long rows;
+    private int version = ROWS;
 
     /** Creates an empty insertion, subject to the query's time and memory limits. */
     public Insertion(Query query) {
@@ -283,6 +302,7 @@ public final class TableLog {
     public void add(Rows group) {
       query.check();
       group.check();
+      version = version(group.schema());
       bytes.reset();
       try {
         writeGroup(group, 0, out);
@@ -310,7 +330,7 @@ public final class TableLog {
       byte[] part = Heap.newBytes(length);
       ByteBuffer body = ByteBuffer.wrap(part).order(ByteOrder.LITTLE_ENDIAN);
       int deletedRanges = 0;
-      body.putInt(ROWS).putInt(deletedRanges).putInt(groups.size());
+      body.putInt(version).putInt(deletedRanges).putInt(groups.size());
       groups.forEach(body::put);
       groups.clear();
       return part;
@@ -410,13 +430,18 @@ public final class TableLog {
 
   // ---- reading
 
-  /** Reads the first word of a part, and refuses a version that only a later build knows. */
+  /**
+   * Reads the first word of a part, and returns that of rows as in version 1. Refuses a version
+   * that only a later build knows.
+   */
   private static int readKind(ByteReader in) throws IOException {
     int kind = in.readInt();
     if (isDefinition(kind)) {
       FORMAT.check(kind >>> MAGIC_BITS);
+
     } else if ((kind >>> Byte.SIZE) == 0) {
       ROWS_FORMAT.check(kind);
+      return Math.min(kind, ROWS);
     }
     return kind;
   }

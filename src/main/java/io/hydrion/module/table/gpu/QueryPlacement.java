@@ -5,6 +5,7 @@ import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.cpu.Result;
+import io.hydrion.module.table.cpu.Speculation;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.Rewriter;
@@ -58,6 +59,7 @@ final class QueryPlacement {
   private final Query query;
   private final Choice choice;
   private final Mode mode;
+  private final Speculation speculation;
   private final Plan root;
   private final Estimates estimates = new Estimates();
   private final Map<Object, Integer> uses;
@@ -85,13 +87,19 @@ final class QueryPlacement {
     this.query = query;
     this.choice = choice;
     this.mode = mode;
-    root = Optimizer.optimize(plan, estimates);
+    speculation = new Speculation(Optimizer.optimize(plan, estimates));
+    root = speculation.plan();
     uses = Shared.uses(root);
     devices.put(root, "CPU");
   }
 
   static boolean isForDevice(Table table) {
     return table.isPinned() || table.liveRows() >= ROWS_MIN;
+  }
+
+  /** Returns what turns the rows of the plan that is placed into those of the query. */
+  Speculation speculation() {
+    return speculation;
   }
 
   /** Hands the GPU its parts, and returns the plan that is left for the CPU. */

@@ -31,21 +31,21 @@ public record AggregateCall(
   public enum Kind {
     COUNT,
     /**
-     * The sum, computed as an I64 for integers and with 18 digits for decimals. Overflow is an
-     * error.
+     * The sum: an I64 for integers, 18 digits for a DECIMAL, and otherwise of the argument's type.
+     * Overflow is an error.
      */
     SUM,
     MIN,
     MAX,
-    /** The average, which is always an F64. */
+    /** The average, which is a NUMERIC for NUMERIC values, and otherwise an F64. */
     AVG,
     /**
-     * The sample variance, which is NULL for a single value. Like {@link #VAR_POP} and {@link
-     * #PERCENTILE_CONT}, it takes F64 values.
+     * The sample variance, which is NULL for a single value. Like {@link #VAR_POP}, it takes F64 or
+     * NUMERIC values.
      */
     VAR_SAMP,
     VAR_POP,
-    /** A percentile that interpolates between the two nearest values. */
+    /** A percentile that interpolates between the two nearest values, which are F64. */
     PERCENTILE_CONT,
     /**
      * A percentile without interpolation: the first value whose cumulative distribution reaches the
@@ -115,15 +115,8 @@ public record AggregateCall(
   private static boolean isWrong(Kind kind, Type type) {
     return switch (kind) {
       case SUM, AVG -> !type.isNumber();
-      case VAR_SAMP,
-          VAR_POP,
-          PERCENTILE_CONT,
-          COVAR_SAMP,
-          COVAR_POP,
-          CORR,
-          REGR_SLOPE,
-          REGR_INTERCEPT,
-          REGR_R2 ->
+      case VAR_SAMP, VAR_POP -> !type.equals(Type.F64) && !type.isNumeric();
+      case PERCENTILE_CONT, COVAR_SAMP, COVAR_POP, CORR, REGR_SLOPE, REGR_INTERCEPT, REGR_R2 ->
           !type.equals(Type.F64);
       case STRING_AGG -> !type.equals(Type.TEXT);
       case COUNT, MIN, MAX, SINGLE, PERCENTILE_DISC, MODE, ARG_MIN, ARG_MAX -> false;
@@ -176,21 +169,16 @@ public record AggregateCall(
     return switch (kind) {
       case COUNT -> Type.I64;
       case MIN, MAX, SINGLE, PERCENTILE_DISC, MODE, STRING_AGG, ARG_MIN, ARG_MAX -> of;
-      case AVG,
-          VAR_SAMP,
-          VAR_POP,
-          PERCENTILE_CONT,
-          COVAR_SAMP,
-          COVAR_POP,
-          CORR,
-          REGR_SLOPE,
-          REGR_INTERCEPT,
-          REGR_R2 ->
+      case AVG, VAR_SAMP, VAR_POP -> of.isNumeric() ? Type.NUMERIC : Type.F64;
+      case PERCENTILE_CONT, COVAR_SAMP, COVAR_POP, CORR, REGR_SLOPE, REGR_INTERCEPT, REGR_R2 ->
           Type.F64;
       case SUM ->
-          of.isInteger()
-              ? Type.I64
-              : of.isFloat() ? Type.F64 : Type.decimal(Type.MAX_PRECISION, of.scale());
+          switch (of.kind()) {
+            case F32, F64 -> Type.F64;
+            case NUMERIC -> Type.NUMERIC;
+            case DECIMAL -> of.isFixedPoint() ? of : Type.decimal(Type.MAX_PRECISION, of.scale());
+            default -> Type.I64;
+          };
     };
   }
 }

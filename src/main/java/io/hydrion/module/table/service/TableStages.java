@@ -11,6 +11,7 @@ import io.hydrion.module.table.data.TimeZones;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Input;
+import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.gpu.GpuEngine.Choice;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.AggregateCall.Kind;
@@ -80,7 +81,11 @@ final class TableStages {
   private record Reduction(Kind kind, boolean distinct, Item of) {
     AggregateCall call(Plan input, ExpressionParser parser) {
       boolean rows = of.text.equals("*");
-      return new AggregateCall(kind, rows ? null : of.of(input, parser), distinct);
+      Expression value = rows ? null : of.of(input, parser);
+      if (value != null && value.type().isDecimal() && (kind == Kind.SUM || kind == Kind.AVG)) {
+        value = Expressions.cast(value, Type.NUMERIC);
+      }
+      return new AggregateCall(kind, value, distinct);
     }
 
     String name() {

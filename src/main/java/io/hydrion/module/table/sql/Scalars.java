@@ -1,10 +1,13 @@
 package io.hydrion.module.table.sql;
 
+import io.hydrion.module.table.data.Casts;
 import io.hydrion.module.table.data.Comparison;
+import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.TimeSettings;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Branch;
 import io.hydrion.module.table.expression.Expression.Literal;
@@ -34,7 +37,6 @@ import org.apache.calcite.rex.RexDynamicParam;
 import org.apache.calcite.rex.RexInputRef;
 import org.apache.calcite.rex.RexLiteral;
 import org.apache.calcite.rex.RexNode;
-import org.apache.calcite.rex.RexSubQuery;
 import org.apache.calcite.rex.RexUtil;
 import org.apache.calcite.sql.SqlOperator;
 import org.apache.calcite.sql.fun.SqlLikeOperator;
@@ -109,7 +111,6 @@ final class Scalars {
       case RexInputRef input -> columns.get(input.getIndex());
       case RexLiteral literal -> literal(literal);
       case RexDynamicParam parameter -> parameter(parameter, SqlTypes.of(parameter.getType()));
-      case RexSubQuery unused -> throw unsupported("a subquery in this place");
       case RexCall call -> call(call, columns);
       default -> throw unsupported(node.toString());
     };
@@ -138,16 +139,16 @@ final class Scalars {
     }
     return switch (type.kind()) {
       case BOOL -> RexLiteral.booleanValue(literal) ? Expressions.TRUE : Expressions.FALSE;
-      case I32, I64 -> Expressions.literal(value(literal, BigDecimal.class).longValueExact());
+      case I16, I32, I64 -> Expressions.literal(value(literal, BigDecimal.class).longValueExact());
       case F32 ->
           (Literal) Expressions.cast(Expressions.literal(value(literal, Double.class)), type);
       case F64 -> Expressions.literal(value(literal, Double.class));
-      case NUMERIC -> {
-        BigDecimal number = value(literal, BigDecimal.class).stripTrailingZeros();
-        yield Expressions.literal(number.setScale(Math.max(0, number.scale())));
+      case DECIMAL, NUMERIC -> {
+        // Calcite has padded a number that it has converted to NUMERIC.
+        BigDecimal number = value(literal, BigDecimal.class);
+        yield Expressions.literal(type.equals(Type.NUMERIC) ? number.stripTrailingZeros() : number);
       }
       case TIMESTAMPTZ -> throw unsupported(literal.toString());
-      case DECIMAL -> Expressions.literal(value(literal, BigDecimal.class));
       case DATE -> new Literal(type, (long) value(literal, Integer.class));
       case TIMESTAMP -> Expressions.literal(type, value(literal, TimestampString.class).toString());
       case TEXT -> Expressions.literal(value(literal, String.class));
@@ -201,8 +202,9 @@ final class Scalars {
     if (count.value() == null) {
       return otherwise;
     }
-    if (count.value() instanceof Long n && count.type().scale() == 0) {
-      return n;
+    if (count.type().isExact()
+        && Numerics.isLong(Numerics.get(Vector.of(count.type(), count.value()), 0))) {
+      return (long) Objects.requireNonNull(((Literal) Expressions.cast(count, Type.I64)).value());
     }
     throw TableException.invalid("LIMIT and OFFSET take whole numbers");
   }
@@ -233,7 +235,28 @@ final class Scalars {
     }
     boolean isChain = call.getOperator().equals(SqlStdOperatorTable.CONCAT);
     List<Expression> arguments = all(isChain ? chain(call) : call.getOperands(), columns);
-    return inDialect(call.getOperator(), call.getType(), arguments, a -> apply(call, a));
+    Expression result =
+        inDialect(call.getOperator(), call.getType(), arguments, a -> apply(call, a));
+    // The engine computes all integers in 64 bits.
+    return call.getType().getSqlTypeName() == SqlTypeName.SMALLINT
+            && parameters.dialect() == null
+            && result instanceof Expression.Call
+        ? Expressions.cast(result, Type.I16)
+        : result;
+  }
+
+  /** Returns our type for one of Calcite's. Earlier dialects take a SMALLINT for an INTEGER. */
+  private Type typeOf(RelDataType type) {
+    return type.getSqlTypeName() == SqlTypeName.SMALLINT && parameters.dialect() != null
+        ? Type.I32
+        : SqlTypes.of(type);
+  }
+
+  /**
+   * Returns whether an aggregate of a type is computed as a NUMERIC. Earlier dialects use 64 bits.
+   */
+  boolean isExact(RelDataType result) {
+    return SqlTypeUtil.isDecimal(result) && parameters.dialect() == null;
   }
 
   /** Translates a call as the statement's dialect does. */
@@ -242,7 +265,7 @@ final class Scalars {
     Dialect earlier = parameters.dialect();
     return earlier == null
         ? current.call(a)
-        : earlier.call(Bytes.upper(operator.getName()), a, SqlTypes.of(type), current);
+        : earlier.call(Bytes.upper(operator.getName()), a, typeOf(type), current);
   }
 
   private Expression apply(RexCall call, List<Expression> a) {
@@ -302,7 +325,8 @@ final class Scalars {
     }
     return SqlTypeUtil.isIntType(call.getType())
         ? Expressions.call(Function.QUOTIENT, a)
-        : Expressions.cast(Expressions.call(Function.DIVIDE, a), Type.NUMERIC);
+        : Expressions.call(
+            Function.DIVIDE, Expressions.cast(a.getFirst(), Type.NUMERIC), a.getLast());
   }
 
   /**
@@ -317,8 +341,11 @@ final class Scalars {
       return result;
     }
     return switch (name) {
-      case "$CAST" -> implicitCast(a.getFirst(), SqlTypes.of(call.getType()));
+      case "$CAST" -> implicitCast(a.getFirst(), typeOf(call.getType()));
       case "$DECODE" -> Expressions.cast(a.getFirst(), Type.TEXT);
+      case "$SINGLE" ->
+          Expressions.choose(
+              List.of(new Branch(Expressions.call(Function.SINGLE_ROW, a.get(1)), a.get(0))), null);
       case "NOW", "CURRENT_TIMESTAMP", "LOCALTIMESTAMP" -> {
         if (!a.isEmpty()) {
           throw unsupported(call.toString());
@@ -392,7 +419,7 @@ final class Scalars {
         switch (type.storage()) {
           case LONG -> 0L;
           case DOUBLE -> 0.0;
-          case BYTES -> new byte[0];
+          case BYTES -> type.isNumeric() ? Numerics.encode(0, type.scale()) : new byte[0];
         };
     return Expressions.coalesce(List.of(value, new Literal(type, some)));
   }
@@ -406,32 +433,21 @@ final class Scalars {
     return Expressions.choose(branches, a.getLast());
   }
 
+  /**
+   * Translates a cast that Calcite has added. It is meant to widen, so it is skipped if the value,
+   * whose actual type Calcite may not know, could lose digits.
+   */
   private Expression cast(RexCall call, Expression value) {
-    Type type = SqlTypes.of(call.getType());
-    // Skip implicit casts that would lose precision. Calcite intends them to widen, but does not
-    // know the actual precision of a parameter or a sum.
-    boolean rounds =
-        type.isNumber()
-            && !type.isFloat()
-            && (value.type().isFloat() || value.type().scale() > type.scale());
-    if (type.equals(Type.NUMERIC) && value.type().isNumber()) {
-      return value;
-    }
-    if (type.isTime() || !value.type().isNumber()) {
+    Type type = typeOf(call.getType());
+    Type from = value.type();
+    if (!type.isNumber() || !from.isNumber()) {
       return SqlCasts.cast(value, type, settings);
+    } else if (type.isDecimal()) {
+      boolean isInteger = SqlTypeUtil.isIntType(call.getOperands().getFirst().getType());
+      return isInteger && from.isInteger() ? Expressions.cast(value, Type.NUMERIC) : value;
     }
-    Type widest = type.isFloat() ? Type.F64 : Type.I64;
-    if (rounds || ((type.isInteger() || type.isFloat()) && value.type().equals(widest))) {
-      return value;
-    }
-    boolean same = type.kind() == value.type().kind() && type.scale() == value.type().scale();
-    return same && value.type().precision() >= type.precision()
-        ? value
-        : Expressions.cast(
-            value,
-            type.kind() == Type.Kind.DECIMAL
-                ? Type.decimal(Type.MAX_PRECISION, type.scale())
-                : type);
+    boolean widens = type.isFloat() ? !from.equals(Type.F64) : Casts.isLossless(from, type);
+    return widens ? Expressions.cast(value, type) : value;
   }
 
   /**
@@ -439,12 +455,7 @@ final class Scalars {
    * supported type, but for TRY_CAST its different range would change which values become NULL.
    */
   private Expression tryCast(Expression value, RelDataType to) {
-    SqlTypeName name = to.getSqlTypeName();
-    if (name == SqlTypeName.TINYINT
-        || name == SqlTypeName.SMALLINT
-        || (name == SqlTypeName.DECIMAL
-            && to.getPrecision() > Type.MAX_PRECISION
-            && to.getScale() <= Type.MAX_PRECISION)) {
+    if (to.getSqlTypeName() == SqlTypeName.TINYINT) {
       throw SqlState.FEATURE_NOT_SUPPORTED.error("there is no type %s in tables", to);
     }
     Type type = SqlTypes.of(to);

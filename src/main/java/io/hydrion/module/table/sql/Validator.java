@@ -34,6 +34,7 @@ import org.apache.calcite.sql.fun.SqlCase;
 import org.apache.calcite.sql.parser.SqlParserPos;
 import org.apache.calcite.sql.type.SqlTypeName;
 import org.apache.calcite.sql.type.SqlTypeUtil;
+import org.apache.calcite.sql.validate.AggregatingSelectScope;
 import org.apache.calcite.sql.validate.DelegatingScope;
 import org.apache.calcite.sql.validate.IdentifierNamespace;
 import org.apache.calcite.sql.validate.ListScope;
@@ -61,8 +62,7 @@ final class Validator extends SqlValidatorImpl {
    */
   private static final Pattern TAKES_FLOAT = Pattern.compile("(?i)FLOOR|CEIL|ROUND|TRUNC|SIGN");
 
-  private static final Pattern TAKES_NUMBERS =
-      Pattern.compile("(?i)ABS|SIGN|FLOOR|CEIL|SQRT|EXP|LN|LOG10|POWER|-");
+  private static final Pattern TAKES_NUMBERS = Pattern.compile("(?i)ABS|SIGN|FLOOR|CEIL|-");
 
   /** The type that the client has declared for each placeholder. */
   private final IntFunction<@Nullable Type> declared;
@@ -114,6 +114,16 @@ final class Validator extends SqlValidatorImpl {
 
   /** Makes the integer argument of a function a float, or a decimal if the digits are given too. */
   private void widenInteger(SqlValidatorScope scope, SqlBasicCall call) {
+    if (call.operandCount() == 2
+        && call.getOperator().getName().equalsIgnoreCase("ROUND")
+        && deriveType(scope, call.operand(1)).getSqlTypeName() == SqlTypeName.SMALLINT) {
+      call.setOperand(
+          1,
+          Operators.cast(
+              call.operand(1),
+              Type.I32,
+              call.getParserPosition())); // Calcite takes only an INTEGER
+    }
     SqlNode value = call.operand(0);
     if (SqlTypeUtil.isIntType(deriveType(scope, value))) {
       SqlParserPos position = call.getParserPosition();
@@ -198,8 +208,7 @@ final class Validator extends SqlValidatorImpl {
           () -> types.of(Type.I32, true));
     } else if (node instanceof SqlCall call
         && TAKES_NUMBERS.matcher(call.getOperator().getName()).matches()) {
-      inferAll(
-          scope, call.getOperandList(), () -> types.of(Type.decimal(Type.MAX_PRECISION, 0), true));
+      inferAll(scope, call.getOperandList(), () -> types.of(Type.NUMERIC, true));
     }
   }
 
@@ -469,6 +478,17 @@ final class Validator extends SqlValidatorImpl {
       select.setHaving(names(select).having(select.getHaving(), groups));
     }
     super.validateHavingClause(select);
+  }
+
+  /** In a grouped query, Calcite expands an expression only to compare it with the keys. */
+  @Override
+  public SqlNode expand(SqlNode expression, SqlValidatorScope scope) {
+    SqlNode expanded = super.expand(expression, scope);
+    return scope instanceof AggregatingSelectScope
+            && scope.getNode() instanceof SqlSelect select
+            && scope == getSelectScope(select)
+        ? names(select).withoutOuterColumns(expanded)
+        : expanded;
   }
 
   @Override

@@ -78,6 +78,18 @@ class PostgresConstraintsTest extends PostgresFixture {
   }
 
   @Test
+  void numericKey_ignoresTheScale() throws IOException {
+    check(
+        "CREATE TABLE u (n numeric PRIMARY KEY, k smallint DEFAULT 2); INSERT INTO u (n) VALUES"
+            + " (1.0), (1.00) ON CONFLICT DO NOTHING",
+        "<CREATE TABLE> <INSERT 0 1> ZI");
+    check("INSERT INTO u (n) VALUES (1)", "E23505 ZI");
+    check(
+        "INSERT INTO u (n) VALUES (2.50); COMMIT; SELECT * FROM u WHERE n = 2.5",
+        "<INSERT 0 1> <COMMIT> T [2.50, 2] <SELECT 1> ZI");
+  }
+
+  @Test
   void defaults_fillWhatIsLeftOut() throws IOException {
     check(
         "INSERT INTO t (id, a) VALUES (2, DEFAULT); UPDATE t SET b = DEFAULT WHERE id = 1",

@@ -32,7 +32,7 @@ class TableVersionsTest extends StoreServers {
   private static final Schema SCHEMA = Schema.builder().column("n", Type.I64).build();
 
   private static String refusal(String format) {
-    int known = format.equals("table") ? 2 : 1;
+    int known = format.startsWith("table") ? TableLog.FORMAT.current() : 1;
     return "the format '%s' has version %s, and this build knows only up to %s"
         .formatted(format, known + 1, known);
   }
@@ -64,7 +64,7 @@ class TableVersionsTest extends StoreServers {
     }
     byte[] rows = TableLog.insertion(new Rows(SCHEMA));
     assertThat(rows).startsWith(1, 0, 0, 0);
-    rows[0] = 2;
+    rows[0] = 3;
     assertThat(apply(client, "APPEND", rows)).startsWith("-ERR " + refusal("table rows"));
   }
 
@@ -79,6 +79,36 @@ class TableVersionsTest extends StoreServers {
     Files.write(log, Bytes.of(change), StandardOpenOption.APPEND);
     assertThatThrownBy(() -> start("primary", "appendonly yes", "aof-load-failing yes"))
         .hasStackTraceContaining(refusal("table"));
+  }
+
+  @Test
+  void numericOfVersion1_becomesTheDecimalThatItShowed() {
+    // Version 1 stored a NUMERIC like an F64, with the type id 12 instead of 5.
+    Schema doubles = Schema.builder().nullable("n", Type.F64).build();
+    byte[] definition = TableLog.definition(new TableLog.Definition(doubles));
+    definition[Bytes.string(definition).indexOf("n\5") + 1] = 12;
+    Rows rows = new Rows(doubles).add(0.1).add(1e20).add(Double.NaN).add(new Object[] {null});
+    Hydrion server = start("primary", "appendonly yes");
+    assertThat(apply(server.client(), "NEW", definition)).isEqualTo("OK");
+    assertThat(apply(server.client(), "APPEND", TableLog.insertion(rows))).isEqualTo("OK");
+    script(server.client(), "TABLE.INSERT t ROWS 1 0.30");
+    server.close();
+
+    String query =
+        "TABLE.QUERY 1 t => [[n], [NUMERIC], [[0.1], [100000000000000000000], [NaN], [null],"
+            + " [0.30]]]";
+    script(start("primary", "appendonly yes").client(), query + "; DEBUG RELOAD; " + query);
+  }
+
+  @Test
+  void onlyNewTypes_needVersion2() {
+    for (Type type : List.of(Type.NUMERIC, Type.decimal(19, 0), Type.I16, Type.decimal(18, 0))) {
+      Schema schema = Schema.builder().column("n", type).build();
+      int version = type.kind() == Type.Kind.DECIMAL ? 1 : 2;
+      assertThat(TableLog.definition(new TableLog.Definition(schema)))
+          .startsWith('H', 'Y', 'L', version);
+      assertThat(TableLog.insertion(new Rows(schema))).startsWith(version, 0, 0, 0);
+    }
   }
 
   @Test

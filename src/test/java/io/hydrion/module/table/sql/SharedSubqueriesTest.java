@@ -101,6 +101,45 @@ class SharedSubqueriesTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "SELECT id FROM t WHERE NOT EXISTS (SELECT 1 FROM u WHERE u.k = t.id AND u.x > 1)",
+        "SELECT id FROM t WHERE k NOT IN (SELECT k FROM u WHERE u.id = t.id)",
+        "SELECT COALESCE((SELECT x FROM u WHERE u.id IS NOT DISTINCT FROM t.k), 0) FROM t",
+        "SELECT (SELECT COUNT(*) + t.x FROM u WHERE u.k = t.id AND u.id = t.k) FROM t"
+      })
+  void subqueryThatIsCorrelatedByEqualities_readsTheOuterRowsOnce(String sql) {
+    assertThat(explain(sql)).containsOnlyOnce("Scan t").doesNotContain("Shared");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "k IN (SELECT k FROM u)",
+        "EXISTS (SELECT 1 FROM u WHERE u.k = t.id)",
+        "x > (SELECT AVG(x) FROM u WHERE u.k = t.k)"
+      })
+  void subqueryThatFiltersRows_isAnInnerJoin_whichCanBeReordered(String condition) {
+    assertThat(explain("SELECT id FROM t WHERE " + condition))
+        .containsOnlyOnce("Join")
+        .contains("Join INNER on");
+  }
+
+  @Test
+  void lateralJoin_isEvaluatedOnlyForTheRowsThatWhereLeaves() {
+    String sql =
+        """
+        SELECT l.id FROM t a, t b, LATERAL (SELECT id FROM u WHERE u.k < a.k + b.k LIMIT 1) l
+        WHERE a.id = b.id AND a.id = 7
+        """;
+    assertThat(explain(sql).lines())
+        .filteredOn(line -> line.contains("Aggregate"))
+        .singleElement()
+        .asString()
+        .endsWith("(about 1 rows)");
+  }
+
   @Test
   void windowOfCorrelatedSubquery_isComputedOnce() {
     assertThat(
@@ -167,7 +206,8 @@ class SharedSubqueriesTest {
   @ValueSource(
       strings = {
         "SELECT a.id, a.k + b.k k FROM %1$s a JOIN %1$s b ON a.id = b.id AND a.k = b.k",
-        "SELECT id, SUM(k) k FROM (TABLE %1$s UNION ALL TABLE %1$s) z WHERE id >= 0 GROUP BY id",
+        "SELECT id, SUM(k)::BIGINT k FROM (TABLE %1$s UNION ALL TABLE %1$s) z WHERE id >= 0 GROUP"
+            + " BY id",
         "SELECT id, k + (SELECT MAX(k) FROM %1$s b WHERE b.id = a.id) k FROM %1$s a"
       })
   void chainOfQueriesThatUseThePreviousTwice_takesLinearTime(String link) {
