@@ -27,7 +27,7 @@ public final class ReplyPrinter {
           "(INFO|LOLWUT|TABLE\\.EXPLAIN) .*|(CLIENT|CLUSTER) (INFO|LIST|NODES|MOVES|PROBLEMS)"
               + "|(MEMORY|LATENCY) (DOCTOR|GRAPH|MALLOC-STATS)");
   private static final Pattern QUERY = Pattern.compile("TABLE\\.((QUERY|SQL)(_RO)?|CURSOR)");
-  private static final Pattern NUMERIC = Pattern.compile("[IF](32|64).*|DECIMAL.*|NUMERIC");
+  private static final Pattern NUMERIC = Pattern.compile("([IF]\\d|DECIMAL|NUMERIC).*");
   private static final Pattern UNPRINTABLE = Pattern.compile("[\\p{C}\\p{Zl}\\p{Zp}\\x{fffd}]");
 
   /** The output format for replies. */

@@ -197,6 +197,14 @@ class ShellToolTest {
   }
 
   @Test
+  void numbersOfAllTypes_areAlignedRight() {
+    server.client().call("TABLE.CREATE t SCHEMA 2 small I16 large NUMERIC(30,1)".split(" "));
+    server.client().call("TABLE.INSERT t ROWS 1 1 2".split(" "));
+    run("TABLE.QUERY 1 t", "--no-raw");
+    assertThat(out()).contains("│     1 │   2.0 │");
+  }
+
+  @Test
   void queryResults_areTables() {
     server.client().call("TABLE.CREATE t SCHEMA 2 id I64 city TEXT NULL".split(" "));
     server.client().call("TABLE.INSERT t NULL - ROWS 3 1 東京都 200 - 3 a\nb".split(" "));
