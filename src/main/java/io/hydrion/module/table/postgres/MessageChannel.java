@@ -6,12 +6,16 @@ import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 import io.hydrion.config.Settings;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.data.PostgresType;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.server.BlockingConnection;
 import io.hydrion.util.Bytes;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Reads a client's messages, and writes the server's. Those are buffered until {@link #flush}. */
@@ -19,13 +23,18 @@ final class MessageChannel {
   /** Output of this size is sent without waiting for a flush. */
   private static final int BUFFER_BYTES = 16 * 1024;
 
+  /** Enough to close a portal and its statement, and to sync. */
+  private static final int AHEAD_MAX = 3;
+
+  private static final Pattern CONSTRAINT = Pattern.compile("unique constraint \"(.*?)\": ");
+
   private final BlockingConnection client;
   private final Settings settings;
   private ByteBuf buffer = Unpooled.buffer();
   private boolean hasEnded;
 
-  /** The next message, if {@link #isSyncNext} has read it. */
-  private @Nullable FrontendMessage next;
+  /** The messages that {@link #isSyncNext} has read ahead. */
+  private final List<FrontendMessage> ahead = new ArrayList<>();
 
   /** The offset of the current message's length field. */
   private int start;
@@ -42,19 +51,29 @@ final class MessageChannel {
         Math.min(settings.get(PROTO_MAX_BULK_LEN), settings.get(CLIENT_QUERY_BUFFER_LIMIT)));
   }
 
-  /** Waits for the next message, and leaves it to be read. */
+  /**
+   * Whether a Sync is next, apart from the Close messages that some drivers send after each
+   * Execute. It waits for the messages, and leaves them to be read.
+   */
   boolean isSyncNext() {
-    FrontendMessage message = read();
-    next = message;
-    return message != null && message.type() == 'S';
+    while (ahead.size() < AHEAD_MAX && (ahead.isEmpty() || ahead.getLast().type() == 'C')) {
+      FrontendMessage message = receive();
+      if (message == null) {
+        return false;
+      }
+      ahead.add(message);
+    }
+    return ahead.getLast().type() == 'S';
   }
 
   /** Waits for the next message. Returns null if the connection must end. */
   @Nullable FrontendMessage read() {
-    FrontendMessage known = next;
-    next = null;
-    if (known != null || hasEnded) {
-      return known;
+    return ahead.isEmpty() ? receive() : ahead.removeFirst();
+  }
+
+  private @Nullable FrontendMessage receive() {
+    if (hasEnded) {
+      return null;
     }
     try {
       FrontendMessage message = FrontendMessage.readNext(client, bytesMax());
@@ -139,6 +158,10 @@ final class MessageChannel {
 
     if (error.getMessage().equals(PreparedSql.CHANGED_RESULT)) {
       int8('R').string("RevalidateCachedQuery"); // by this name, drivers know to prepare again
+    }
+    Matcher constraint = CONSTRAINT.matcher(error.getMessage());
+    if (error.state().equals(SqlState.UNIQUE_VIOLATION.code()) && constraint.find()) {
+      int8('n').string(constraint.group(1));
     }
     int8(0).end();
     flush();

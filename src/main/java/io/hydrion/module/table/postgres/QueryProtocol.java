@@ -69,7 +69,7 @@ final class QueryProtocol {
       case 'P' -> parse(message);
       case 'B' -> bind(message);
       case 'D' -> describe(message);
-      case 'E' -> execute(session.portal(message.string()), message.int32());
+      case 'E' -> execute(session.portal(message.string()), message.int32(), false);
       case 'C' -> close(message);
       case 'H' -> channel.flush();
       case 'S', 'd', 'c', 'f' -> {} // Sync, and what is left of a COPY that has failed
@@ -105,7 +105,7 @@ final class QueryProtocol {
       if (portal.statement.returnsRows()) {
         describePortal(portal);
       }
-      execute(portal, 0);
+      execute(portal, 0, isLast);
     }
     session.closePortal("");
   }
@@ -220,8 +220,10 @@ final class QueryProtocol {
 
   /**
    * @param rowsMax the number of rows after which the portal is suspended; 0 for no limit
+   * @param endsQuery whether this is the last statement of a simple query. As in PostgreSQL, that
+   *     completes only once an implicit transaction has committed.
    */
-  private void execute(Portal portal, int rowsMax) {
+  private void execute(Portal portal, int rowsMax, boolean endsQuery) {
     session.start(portal);
     String tag = requireNonNull(portal.tag);
     RowStream rows = portal.rows;
@@ -238,6 +240,9 @@ final class QueryProtocol {
         return;
       }
       tag = tag.equals("SHOW") ? tag : tag + " " + sent;
+    }
+    if (endsQuery && !session.transaction.isOpen()) {
+      session.commit();
     }
     (tag.isEmpty() ? channel.begin('I') : channel.begin('C').string(tag)).end();
   }

@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A session's transaction: a block from BEGIN on, or else the implicit one of the statements that
- * are sent together. A change that is alone in its transaction runs as an ordinary command.
+ * are sent together. A change that is alone in its transaction runs as an ordinary command, unless
+ * it is serializable: only TABLE.COMMIT checks that what it has read is unchanged.
  */
 final class TransactionBlock {
   private static final int SAVEPOINTS_MAX = 10_000;
@@ -88,6 +89,10 @@ final class TransactionBlock {
     return !settings.fixIsolation().startsWith("read ");
   }
 
+  private boolean isSerializable() {
+    return settings.fixIsolation().equals("serializable");
+  }
+
   /** Returns the option with which a command sees the transaction, if it has anything to see. */
   List<Object> options() {
     if (!changes.isActive()) {
@@ -135,7 +140,7 @@ final class TransactionBlock {
    */
   @Nullable Object change(List<String> keys, boolean isView, Supplier<@Nullable Object> command) {
     boolean needsSnapshot = needsSnapshot();
-    if (isAlone()) {
+    if (isAlone() && (isView || !isSerializable())) {
       Object reply = command.get();
       // The reply is null if IF EXISTS or IF NOT EXISTS has skipped the statement.
       needsSync |= reply != null;
@@ -169,8 +174,7 @@ final class TransactionBlock {
   void commit() {
     boolean isApplied = false;
     try {
-      needsSync |=
-          changes.isActive() && changes.commit(settings.fixIsolation().equals("serializable"));
+      needsSync |= changes.isActive() && changes.commit(isSerializable());
       isApplied = true;
     } finally {
       end(isApplied);

@@ -28,6 +28,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.StringJoiner;
 import java.util.function.Function;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 
 /** Computes the rows that a statement inserts and deletes. Used by one thread at a time. */
@@ -121,15 +122,19 @@ final class SqlRows {
 
   private Rows proposed(SqlChange.Insert insert) {
     Schema schema = tables.getFirst().schema();
-    int[] columns =
+    int[] all =
         insert.columns().isEmpty()
             ? IntStream.range(0, schema.columns().size()).toArray()
             : insert.columns().stream().mapToInt(schema::indexOf).toArray();
+    // Without a list of columns, the last ones may be left out.
+    IntFunction<int[]> columnsFor =
+        width -> insert.columns().isEmpty() && width < all.length ? Arrays.copyOf(all, width) : all;
     Rows rows = new Rows(schema, query.budget());
     if (insert.source() instanceof SqlChange.Tuples tuples) {
-      addTuples(tuples.rows(), columns, rows);
+      addTuples(tuples.rows(), columnsFor, rows);
     } else if (insert.source() instanceof Fragment select) {
       Plan plan = plan(select, tables);
+      int[] columns = columnsFor.apply(plan.fields().size());
       checkWidth(plan.fields().size(), columns);
       List<Expression> values = new ArrayList<>();
       for (int i = 0; i < columns.length; i++) {
@@ -139,7 +144,7 @@ final class SqlRows {
     } else {
       rows.appendDefault(0, 1);
     }
-    int size = rows.column(columns[0]).size();
+    int size = rows.column(all[0]).size();
     for (int i = 0; i < schema.columns().size(); i++) {
       rows.appendDefault(i, size - rows.column(i).size());
     }
@@ -156,10 +161,14 @@ final class SqlRows {
     }
   }
 
-  private void addTuples(Iterable<List<Operand>> tuples, int[] columns, Rows rows) {
+  private void addTuples(Iterable<List<Operand>> tuples, IntFunction<int[]> columnsFor, Rows rows) {
     List<List<Operand>> batch = new ArrayList<>();
+    int[] columns = {};
     int length = 0;
     for (List<Operand> tuple : tuples) {
+      if (columns.length == 0) {
+        columns = columnsFor.apply(tuple.size());
+      }
       checkWidth(tuple.size(), columns);
       batch.add(tuple);
       for (Operand value : tuple) {

@@ -1,6 +1,8 @@
 package io.hydrion.module.table.postgres;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.hydrion.testing.Integration;
 import io.hydrion.util.Bytes;
@@ -19,6 +21,7 @@ import java.util.concurrent.Future;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.postgresql.util.PSQLException;
 
 /**
  * Keys, defaults, CHAR(n) and ON CONFLICT. RandomTransactionsTest compares more with PostgreSQL.
@@ -100,6 +103,29 @@ class PostgresConstraintsTest extends PostgresFixture {
         "CREATE TABLE u (d date DEFAULT DATE '2026-01-05' NOT NULL, n numeric(5,2) DEFAULT (1), s"
             + " text DEFAULT NULL NULL); INSERT INTO u DEFAULT VALUES; TABLE u",
         "<CREATE TABLE> <INSERT 0 1> T [2026-01-05, 1.00, null] <SELECT 1> ZI");
+  }
+
+  @Test
+  void defaults_fillTheLastColumnsOfShortRows() throws IOException {
+    check(
+        "INSERT INTO t VALUES (2, 'v'), (3, 'w'); INSERT INTO t SELECT 4",
+        "<INSERT 0 2> <INSERT 0 1> ZI");
+    check(
+        "SELECT a, b FROM t WHERE id > 1 ORDER BY id",
+        "T [v, -1] [w, -1] [it's, -1] <SELECT 3> ZI");
+    check("INSERT INTO t VALUES (5), (6, 'z')", "E42000 ZI");
+    check("INSERT INTO t (id, a) VALUES (5)", "E42000 ZI");
+  }
+
+  @Test
+  void violation_namesItsConstraintForDrivers() throws SQLException {
+    try (Connection db = jdbc("");
+        PreparedStatement insert = db.prepareStatement("INSERT INTO t VALUES (2, 'x', 1, '')")) {
+      assertThatExceptionOfType(PSQLException.class)
+          .isThrownBy(insert::execute)
+          .extracting(e -> requireNonNull(e.getServerErrorMessage()).getConstraint())
+          .isEqualTo("pair");
+    }
   }
 
   @Test

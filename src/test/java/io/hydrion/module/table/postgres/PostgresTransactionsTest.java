@@ -154,6 +154,8 @@ class PostgresTransactionsTest extends PostgresFixture {
     command("CONFIG", "RESETSTAT");
     run(a, add(1, 1));
     a.bind("", add(1, 1)).send('E', "", 0).sync();
+    a.bind("", add(1, 1)).send('E', "", 0).send('C', Bytes.of("P"), "");
+    assertThat(a.sync()).isEqualTo("1 2 <UPDATE 1> 3 ZI");
     a.bind("", "COPY log FROM STDIN").send('E', "", 0).sync();
     assertThat(a.send('d', Bytes.of("1")).send('c').sync()).isEqualTo("<COPY 1> ZI");
     run(a, "BEGIN; TABLE log; COMMIT");
@@ -263,6 +265,30 @@ class PostgresTransactionsTest extends PostgresFixture {
     run(a, "BEGIN ISOLATION LEVEL SERIALIZABLE; TABLE log;" + add(1, 1));
     run(b, "BEGIN ISOLATION LEVEL SERIALIZABLE; TABLE account; INSERT INTO log VALUES (1); COMMIT");
     check(a, "COMMIT", "E40001 ZI");
+  }
+
+  @Test
+  void serializable_alsoCoversChangesOutsideOfBlocks() throws IOException {
+    String insert = "INSERT INTO %s SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM %s)";
+    run(a, "CREATE TABLE other (n int); SET default_transaction_isolation = serializable");
+    run(b, "SET default_transaction_isolation = serializable");
+    for (int i = 0; i < 3; i++) {
+      a.send('Q', insert.formatted("log", "other"));
+      b.send('Q', insert.formatted("other", "log"));
+      assertThat(List.of(a.answers(), b.answers()))
+          .containsOnlyOnce("<INSERT 0 1> ZI")
+          .isSubsetOf("<INSERT 0 1> ZI", "<INSERT 0 0> ZI", "E40001 ZI");
+      run(a, "DELETE FROM log; DELETE FROM other");
+    }
+  }
+
+  @Test
+  void failedCommitOfAMessage_replacesItsLastResult() throws IOException {
+    run(a, "CREATE TABLE t (n int)");
+    check(a, add(1, 1) + "COPY t FROM STDIN", "<UPDATE 1> G");
+    run(b, add(1, 10));
+    assertThat(a.send('d', Bytes.of("1")).send('c').answers()).isEqualTo("E40001 ZI");
+    rows(a, "TABLE t");
   }
 
   @ParameterizedTest

@@ -130,7 +130,7 @@ class SqlChangesTest extends StoreServers {
       {"INSERT INTO t (id, ID) VALUES (1, 2)", "named twice"},
       {"INSERT INTO t VALUES (?, 'c')", "has 1 parameters, not 0"},
       {"INSERT INTO t VALUES (3, 'c') RETURNING id", "'RETURNING' is not supported"},
-      {"INSERT INTO t SELECT 1", "a row has 2 values, not 1"},
+      {"INSERT INTO t (id, s) SELECT 1", "a row has 2 values, not 1"},
       {"INSERT INTO t\n SELECT 1, x", "line 2, column 12"},
       {"INSERT INTO t DELETE FROM t", "only queries"},
       {"UPDATE t SET id = 1 / (id - 2)", "division by zero"},
