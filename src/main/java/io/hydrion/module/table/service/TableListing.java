@@ -122,11 +122,12 @@ final class TableListing {
         ((List<?>) requireNonNull(new RespReader(reply, reply.length).next()))
             .forEach(table -> to.accept(read((List<?>) table)));
       }
-      return tables;
+    } else {
+      for (int i = 0; i < keyspace.shardCount(); i++) {
+        list(keyspace.shard(i), budget, to);
+      }
     }
-    for (int i = 0; i < keyspace.shardCount(); i++) {
-      list(keyspace.shard(i), budget, to);
-    }
+    // Also after a fan-out: this node's own part may run as another user, who has no transaction.
     drafts.forEach(
         (key, draft) -> {
           String name = visibleName(key.bytes());

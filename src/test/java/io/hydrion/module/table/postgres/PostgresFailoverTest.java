@@ -131,6 +131,9 @@ class PostgresFailoverTest extends PostgresFixture {
           .as(client.lastError)
           .endsWith("T [1] <SELECT 1> T [2] <SELECT 1> T [a_pkey, 2] <SELECT 1> ZT");
       assertThat(other.query(keys)).isEqualTo("T <SELECT 0> ZI");
+      // The other client is connected to the node that has the slot.
+      assertThat(other.query(create + keys + "; ROLLBACK"))
+          .endsWith("T [a_pkey, 2] <SELECT 1> <ROLLBACK> ZI");
       assertThat(client.query("SAVEPOINT s; DELETE FROM b")).isEqualTo("<SAVEPOINT> E0A000 ZE");
       assertThat(client.query("ROLLBACK TO s; CREATE VIEW v AS SELECT 1"))
           .isEqualTo("<ROLLBACK> E25001 ZE");
