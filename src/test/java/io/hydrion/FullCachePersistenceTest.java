@@ -410,7 +410,7 @@ class FullCachePersistenceTest extends FullCacheFixture {
   }
 
   @Test
-  void expiryOfFields_thatFillsTheHeapHalfWay_isLoggedAsItRan() throws Exception {
+  void expiryOfFields_onAFullServer_isAppliedWhole_andLoadsAgain() throws Exception {
     start(true, LOGGED);
     for (int i = 0; i < 6; i++) {
       client.eval("for i = 1, 50000 do redis.call('hset', 'h', ARGV[1] + i, 1) end", 0, i + "e5");
@@ -424,13 +424,10 @@ class FullCachePersistenceTest extends FullCacheFixture {
               }
             })
         .hasMessageStartingWith("OOM");
-    assertThatThrownBy(
-            () -> {
-              for (int i = 0; i < fields.size(); i += 500) {
-                client.hexpire("h", 9999, fields.subList(i, i + 500).toArray(String[]::new));
-              }
-            })
-        .hasMessageStartingWith("OOM");
+    for (int i = 0; i < fields.size(); i += 500) {
+      assertThat(client.hexpire("h", 9999, fields.subList(i, i + 500).toArray(String[]::new)))
+          .containsOnly(1L);
+    }
     String digest = digest();
     restart(LOGGED);
     assertThat(digest()).isEqualTo(digest);
