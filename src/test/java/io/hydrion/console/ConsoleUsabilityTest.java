@@ -72,6 +72,42 @@ class ConsoleUsabilityTest extends ConsoleFixture {
   }
 
   @Test
+  void change_whoseReplyIsLost_isNotReportedAsUndone() {
+    call("TABLE.LOAD", "people", "amount\n1\n");
+    open("workbench?tab=sql");
+    browser.run(
+        """
+        const send = fetch;
+        window.fetch = async (path, options) => {
+          const response = await send(path, options);
+          const isChange = /"TABLE.SQL"|"incr"/.test(new TextDecoder().decode(options.body));
+          return isChange ? Promise.reject(new TypeError('Failed to fetch')) : response;
+        };
+        """);
+    runSql("UPDATE people SET amount = amount + 10");
+    browser.sees("may have been made anyway");
+    browser.click("Commands");
+    browser.type("Command", "incr n" + Keys.ENTER);
+    browser.sees("incr n", "may have been made anyway");
+  }
+
+  @Test
+  void change_thatOutlastsItsDialog_isShown() {
+    call("SET", "k", "the old value");
+    open("keys?key=k");
+    browser.sees("1 key ");
+    browser.click("TTL");
+    browser.type("Seconds", "7200");
+    call("RPUSH", "marker", "x"); // appears once closing the dialog has loaded the views again
+    call("CLIENT", "PAUSE", "100000", "WRITE");
+    browser.click("Save");
+    browser.click("Cancel");
+    browser.sees("2 keys", "never");
+    call("CLIENT", "UNPAUSE");
+    browser.seesNo("never");
+  }
+
+  @Test
   void input_isTakenAsItIsTyped() {
     String name = "App\\users\\name\\x41";
     call("BF.ADD", "seen", name);
@@ -173,11 +209,12 @@ class ConsoleUsabilityTest extends ConsoleFixture {
 """
 return Promise.all(['bytes', 'results', 'format'].map(name => import(`/console/${name}.js`))).then(modules => {
   const {beginning, decimal, escaped, patternOf, plainText, preview, rounder, tableFiles, unescaped, utf8, visibleJson} = Object.assign({}, ...modules);
-  const saved = (type, cell, hasSums) => tableFiles([['n'], [type], [[cell]]], hasSums).csv().split('\\r\\n')[1];
+  const saved = (type, cell) => tableFiles([['n'], [type], [[cell]]]).csv().split('\\r\\n')[1];
   const digits = '123456789012345678901234567890.12345678';
   const all = String.fromCharCode(...Array(256).keys());
   return [
     [preview(utf8('👩\\u200d💻 a\\u00a0b')), '👩\\u200d💻 a\\u00a0b'],
+    [preview(utf8('API\\u200cها')), 'API\\u200cها'],
     [preview(utf8('яя'), 3), 'я…'],
     [preview('a\\\\n'), 'a\\\\n'],
     [preview('a\\n'), '"a\\\\n"'],
@@ -191,12 +228,15 @@ return Promise.all(['bytes', 'results', 'format'].map(name => import(`/console/$
     [patternOf('a\\\\b'), '*a\\\\\\\\b*'],
     [decimal(`-${digits}`), '-123,456,789,012,345,678,901,234,567,890.12345678'],
     [rounder(['2026'])('2026'), '2026'],
-    [saved('NUMERIC', digits, true), digits],
-    [saved('F64', '1.8758888999999623e+5', true), '187588.89'],
-    [saved('F64', '1.8758888999999623e+5', false), '187588.88999999623'],
-    [saved('F64', '123456789012.34', true), '123456789012.34'],
-    [saved('F64', 'inf', true), 'inf'],
-    [saved('TEXT', '1e5', true), '1e5'],
+    [saved('NUMERIC', digits), digits],
+    [saved('NUMERIC', '-Infinity'), '-Infinity'],
+    [saved('F64', '1.8758888999999623e+5'), '187588.88999999623'],
+    [saved('F64', '1e+15'), '1000000000000000'],
+    [saved('F64', '1e+300'), '1e+300'],
+    [saved('F64', '-0'), '-0'],
+    [saved('F64', '-inf'), '-inf'],
+    [saved('TEXT', '1e5'), '1e5'],
+    [saved('TEXT', '-inf+A1'), "'-inf+A1"],
   ].filter(([actual, expected]) => actual !== expected);
 });
 """);
@@ -214,7 +254,9 @@ return Promise.all(['bytes', 'results', 'format'].map(name => import(`/console/$
     browser.sees("ROME");
     runSql("SELECT city FROM Towns");
     browser.sees("no table towns. Write \"Towns\"");
-    runSql("SELECT city FORM sales");
+    runSql("SELECT city FROM \"Sales\"");
+    browser.sees("no table Sales. Write \"sales\"");
+    runSql("SELECT\n\tcity FORM sales");
     browser.sees("did you mean FROM?");
     browser.finds("document.querySelector('.mistake').textContent", "FORM");
     runSql("SHOW TABLES");
@@ -264,7 +306,7 @@ return Promise.all(['bytes', 'results', 'format'].map(name => import(`/console/$
   }
 
   @Test
-  void figures_haveTheirSignKeysAndOrder(@TempDir Path folder) throws IOException {
+  void figures_haveTheirSignKeysAndOrder() {
     call("TABLE.LOAD", "t", "city,year,amount\nRome,2025,-30\nRome,2026,10\nOslo,2026,5\n");
     call("MSET", "a:small", "x", "large", "x".repeat(100_000));
     open("keys?order=BYTES");
@@ -294,12 +336,51 @@ return Promise.all(['bytes', 'results', 'format'].map(name => import(`/console/$
     browser.sees("total: Rome", "total: Oslo");
     browser.finds("[...labels].filter(label => /^2.?02/.test(label)).join()", "2025,2026");
 
+    runSql("SELECT \"year\", amount > 0, COUNT(*) AS n FROM t GROUP BY 1, 2");
+    browser.sees("BOOL");
+    browser.click("Chart");
+    browser.sees("n: true", "n: false");
+
+    runSql("SELECT 2026 AS only_year, 1, 2, 3, 4, 5, 6, 7");
+    browser.sees("only_year");
+    browser.click("Chart");
+    browser.has("td.bar", 7);
+
+    call("ZADD", "scores", "1700000000.1234567", "ada");
+    showKey("scores");
+    browser.sees("1700000000.1234567");
+  }
+
+  @Test
+  void sums_areShownAndSavedAsTheServerGivesThem(@TempDir Path folder) throws IOException {
+    String file = "year,price\n" + "2026,187.58\n".repeat(1000) + "2026,8.89\n";
+    call("TABLE.LOAD", "sales", file, "TYPE", "price", "DECIMAL(9,2)");
+    call("TABLE.LOAD", "inferred", file);
+    open("workbench?tab=sql");
     runSql(
-        "SELECT SUM(x) AS s, 1234567890123456.78 AS d FROM (VALUES (187588.88999999623::FLOAT8))"
-            + " v(x)");
-    browser.sees("187,588.89\t1,234,567,890,123,456.78");
+        "SELECT SUM(price) AS s, SUM(187588.88999999623::FLOAT8) FILTER (WHERE price < 9) AS f FROM"
+            + " sales");
+    browser.sees("187,588.89\t187,588.89");
     assertThat(browser.download("Save as CSV", folder, "result.csv"))
-        .isEqualTo("s,d\r\n187588.89,1234567890123456.78\r\n");
+        .isEqualTo("s,f\r\n187588.89,187588.88999999623\r\n");
+
+    // A NUMERIC arrives as a string or as an integer, which may be too large for a double.
+    runSql(
+        "SELECT year, SUM(price::DECIMAL(9,2)) AS s, SUM(year) AS n, -9007199254740993::NUMERIC AS"
+            + " big FROM inferred GROUP BY 1");
+    browser.sees("s NUMERIC\tn NUMERIC\tbig NUMERIC", "187,588.89\t2028026\t-9007199254740993");
+    browser.finds(
+        "[...document.querySelectorAll('td')].every(cell => getComputedStyle(cell).textAlign ==="
+            + " 'right')",
+        true);
+    assertThat(browser.download("Save as JSON", folder, "result.json"))
+        .contains("\"s\":187588.89,\"n\":2028026,\"big\":-9007199254740993}");
+    browser.click("Chart");
+    browser.has("td.bar > div[style*='width: 100%']", 3);
+    browser.has("td.bar > .negative", 1);
+
+    runSql("SELECT ('0.' || REPEAT('1', 999) || '2')::NUMERIC");
+    browser.sees("1112");
   }
 
   @Test

@@ -15,6 +15,7 @@ class SyntaxErrorsTest {
       textBlock =
           """
           SELECT city FORM sales | line 1, column 13: syntax error at or near "form": did you mean FROM?
+          SELECT\ta\t/*\t*/ FORM t | column 16: syntax error at or near "form": did you mean FROM?
           SELECT * FRM sales; | column 10: syntax error at or near "frm": did you mean FROM?
           SELECT a FROM t WHRE a = 'x' | "whre": did you mean WHERE?
           SELECT a FROM t WHERE a > 1 GRUOP BY a | "gruop": did you mean GROUP?

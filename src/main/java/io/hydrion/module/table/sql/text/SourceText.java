@@ -102,9 +102,12 @@ public final class SourceText {
     return name;
   }
 
-  /** Replaces text by spaces, so that what follows keeps its line and column. */
+  /**
+   * Replaces text by spaces, so that what follows keeps its line and column. Calcite would count a
+   * tab as up to eight columns.
+   */
   static String blank(String text) {
-    return text.isBlank() ? text : text.replaceAll("\\S", " ");
+    return text.isBlank() ? text.replace('\t', ' ') : text.replaceAll("[^\\r\\n]", " ");
   }
 
   /**

@@ -21,6 +21,11 @@ export class Failure extends Error {
   }
 }
 
+/** The error of a change. It says so if the change may have been made, since repeating it might then make it twice. */
+export const withDoubt = error => (error.mayHaveRun || ['UNCONFIRMED', 'INDOUBT'].includes(error.code)
+  ? new Failure(`${error.message}\nThe change may have been made anyway. Check before you repeat it.`)
+  : error);
+
 // The password is kept only in memory, never in a cookie, web storage or the URL.
 let authorization = null;
 

@@ -58,12 +58,14 @@ const hex = bytes => bytes.replace(/[^]/g, byte => '\\x' + byte.charCodeAt(0).to
 
 /**
  * Bytes as one line, with escapes for what is not text. See unescaped.
- * Invisible characters, such as joiners, are part of the spelling in many scripts. After ASCII they would only disguise a name.
+ * Invisible characters, such as joiners, are part of the spelling in many scripts. After ASCII they would only disguise a name,
+ * unless a letter of such a script follows, as when a Latin word takes a Persian suffix.
  */
 export function escaped(bytes) {
   return bytes.replace(SEQUENCE, (part, at) => {
     const text = decode(part);
-    const isText = text?.search(CONTROL) === -1 && (bytes[at - 1] >= '\x80' || !/\p{Cf}/u.test(text));
+    const isSpelling = () => bytes[at - 1] >= '\x80' || /^.\p{Lo}/u.test(searchable(bytes.slice(at, at + 8)));
+    const isText = text?.search(CONTROL) === -1 && (!/\p{Cf}/u.test(text) || isSpelling());
     return ESCAPES[part] ?? (isText ? text : hex(part));
   });
 }

@@ -1,5 +1,5 @@
 // A prompt for commands, with completion and help from COMMAND DOCS.
-import {call, Failure, pairs, pipeline, toMap} from './api.js';
+import {call, Failure, pairs, pipeline, toMap, withDoubt} from './api.js';
 import {plainText, preview, quoted, utf8} from './bytes.js';
 import {ask} from './dialog.js';
 import {count} from './format.js';
@@ -144,7 +144,7 @@ export function Commands({store}) {
         reloadAll();
       }
     } catch (error) {
-      replies = [signal.aborted ? new Failure('Stopped waiting. The command may have run.') : error];
+      replies = [signal.aborted ? new Failure('Stopped waiting. The command may have run.') : withDoubt(error)];
     }
     const shown = input.replace(SECRET, '$1(hidden)');
     const outputs = replies.map((reply, at) => printed(reply, commands?.[at]));

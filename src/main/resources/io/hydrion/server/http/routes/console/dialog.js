@@ -1,12 +1,11 @@
 // Modal dialogs: forms, and the confirmation of what cannot be undone.
+import {withDoubt} from './api.js';
 import {decode, escaped, plainText, unescaped, utf8} from './bytes.js';
 import {Content} from './content.js';
 import {Editor} from './editor.js';
 import {reloadAll, useAction, useLayoutEffect, useLoad, useMemo, useRef, useState} from './hooks.js';
 import {formatted, layOut} from './layout.js';
 import {html, IconButton, Loaded, Problem, Select, VERBATIM} from './ui.js';
-
-const mayHaveRun = error => error?.mayHaveRun || ['UNCONFIRMED', 'INDOUBT'].includes(error?.code);
 
 /** Shows an element that contains a Dialog; null closes it. */
 export let showDialog;
@@ -20,12 +19,19 @@ export function DialogHost() {
 /**
  * Calls action(signal), and stays open with the error if that throws. Without an action, it can only be closed.
  * Once the action has been tried, closing loads the views again: even one that fails may have changed something.
+ * An action that outlasts the dialog loads them once more.
  */
 export function Dialog({title, confirm, isDanger, isReady = true, action, children}) {
   const dialog = useRef();
   const {run, isBusy, error} = useAction(async signal => {
     dialog.current.addEventListener('close', reloadAll);
-    await action(signal);
+    try {
+      await action(signal);
+    } finally {
+      if (!dialog.current?.open) {
+        reloadAll();
+      }
+    }
     dialog.current?.close();
   });
   useLayoutEffect(() => dialog.current.showModal(), []);
@@ -40,8 +46,7 @@ export function Dialog({title, confirm, isDanger, isReady = true, action, childr
       <form onSubmit=${submit}>
         <h2>${title}</h2>
         ${children}
-        ${error && html`<${Problem} error=${error} />`}
-        ${mayHaveRun(error) && html`<p>The change may have been made anyway. Check before you repeat it.</p>`}
+        ${error && html`<${Problem} error=${withDoubt(error)} />`}
         <div class="tools">
           <button type="button" onClick=${() => dialog.current.close()}>${action ? 'Cancel' : 'Close'}</button>
           ${action && html`<button class=${isDanger ? 'danger' : 'primary'} aria-disabled=${isBusy || !isReady}>${confirm}</button>`}

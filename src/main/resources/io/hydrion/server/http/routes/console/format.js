@@ -21,6 +21,12 @@ export const clock = millis => new Date(millis).toLocaleTimeString('en-GB');
 export const preciseClock = millis => `${clock(millis)}.${String(Math.floor(millis % 1000)).padStart(3, '0')}`;
 export const dateTime = millis => new Date(millis).toLocaleString('sv'); // as in ISO 8601
 
+/**
+ * The shortest text that reads back as the same float, without an exponent from 0.000001 to 1e21.
+ * The server writes floats as Redis does, which gives an exponent even to 187588.88999999623.
+ */
+export const float = text => (/\d/.test(text) && text !== '-0' ? String(Number(text)) : text);
+
 /** An exact number with all its digits, which a double could not hold. A whole one is not grouped, since it may be a year or an ID. */
 export const decimal = text => text.replace(/\d+(?=\.)/, digits => count(BigInt(digits)));
 

@@ -2,14 +2,14 @@
 import {preview} from './bytes.js';
 import {Chart, SERIES_MAX} from './chart.js';
 import {compact, counted} from './format.js';
-import {gridColumns, isNumber} from './results.js';
+import {gridColumns, isNumber, valueOf} from './results.js';
 import {Empty, html, Table} from './ui.js';
 
 const BARS_MAX = 50;
 const DAY_MILLIS = 86400e3;
 
 const number = cell => (cell === null || !Number.isFinite(Number(cell)) ? null : Number(cell));
-const labelOf = (row, columns) => columns.map(at => preview(row[at] ?? 'NULL', Infinity)).join(', ');
+const labelOf = (row, columns, types) => columns.map(at => (row[at] === null ? 'NULL' : preview(valueOf(row[at], types[at]), Infinity))).join(', ');
 
 /** How a column of this type becomes the x axis; undefined if it cannot. */
 function axisOf(type) {
@@ -31,11 +31,11 @@ function rolesOf(types, rows) {
   const columns = [...types.keys()];
   const measures = columns.filter(at => at > 0 && isNumber(types[at]));
   const keys = () => columns.filter(at => !measures.includes(at));
-  const areDistinct = some => new Set(rows.map(row => labelOf(row, some))).size === rows.length;
+  const areDistinct = some => new Set(rows.map(row => labelOf(row, some, types))).size === rows.length;
   while (measures.length > 1 && !areDistinct(keys()) && rows.every(row => Number.isInteger(Number(row[measures[0]])))) {
     measures.shift();
   }
-  return {keys: keys(), measures: measures.slice(0, SERIES_MAX)};
+  return {keys: keys(), measures};
 }
 
 /** Bars start at zero, and negative ones point to the left. */
@@ -52,8 +52,8 @@ function Bars({names, types, rows, keys, measures}) {
 }
 
 /** A line for each measure in each group. The groups are the values of the keys after the first. */
-function Lines({names, rows, keys, measures, groups, axis}) {
-  const points = rows.map(row => ({row, x: xOf(row, axis), group: labelOf(row, keys.slice(1))}))
+function Lines({names, types, rows, keys, measures, groups, axis}) {
+  const points = rows.map(row => ({row, x: xOf(row, axis), group: labelOf(row, keys.slice(1), types)}))
     .filter(({x}) => Number.isFinite(x)).sort((a, b) => a.x - b.x);
   const series = groups.flatMap(group => measures.map(at => ({
     name: [preview(names[at]), group].filter(Boolean).join(': '),
@@ -70,7 +70,8 @@ export function Plot({names, types, rows}) {
     return html`<${Empty} title="Nothing to draw">A chart takes its labels from the first column, and needs another with numbers.<//>`;
   }
   const axis = axisOf(types[0]);
-  const groups = [...new Set(rows.map(row => labelOf(row, keys.slice(1))))];
-  const View = axis && rows.some(row => Number.isFinite(xOf(row, axis))) && groups.length * measures.length <= SERIES_MAX ? Lines : Bars;
+  const groups = [...new Set(rows.map(row => labelOf(row, keys.slice(1), types)))];
+  const places = new Set(axis && rows.map(row => xOf(row, axis)).filter(Number.isFinite));
+  const View = places.size > 1 && groups.length * measures.length <= SERIES_MAX ? Lines : Bars;
   return html`<${View} ...${{names, types, rows, keys, measures, groups, axis}} />`;
 }

@@ -1,6 +1,6 @@
 // Results in a grid, and as files.
 import {decode, escaped, preview, toArray, utf8} from './bytes.js';
-import {decimal, rounder} from './format.js';
+import {decimal, float, rounder} from './format.js';
 import {useAction} from './hooks.js';
 import {html, Icon} from './ui.js';
 
@@ -10,14 +10,14 @@ export const isNumber = type => /^(I\d|F\d|DECIMAL|NUMERIC)/.test(type);
 
 const isFloat = type => /^F\d/.test(type);
 
-/** The server writes doubles as Redis does, which gives an exponent even to 187588.88999999623. Exact numbers have none. */
-const plain = (cell, type) => (isNumber(type) && /\de/i.test(cell) ? String(Number(cell)) : cell);
+/** The value of a cell that is not NULL. A NUMERIC may arrive as an integer or as a string. */
+export const valueOf = (cell, type) => (type === 'BOOL' ? !!cell : isFloat(type) ? float(cell) : cell);
 
 /** The columns of a Table for the reply to a query. A cell's tooltip has what is rounded or cut off. */
 export const gridColumns = (names, types, rows) => names.map((name, at) => {
   const type = types[at];
-  const whole = cell => preview(plain(cell, type), CELL_BYTES);
-  const show = isFloat(type) ? rounder(rows.map(row => row[at])) : isNumber(type) ? cell => decimal(whole(cell)) : type === 'BOOL' ? cell => String(!!cell) : whole;
+  const whole = cell => preview(valueOf(cell, type), isNumber(type) ? Infinity : CELL_BYTES);
+  const show = isFloat(type) ? rounder(rows.map(row => row[at])) : isNumber(type) ? cell => decimal(whole(cell)) : whole;
   return {
     title: html`${preview(name)} <small>${type}</small>`,
     kind: isNumber(type) ? 'number' : 'line',
@@ -26,7 +26,7 @@ export const gridColumns = (names, types, rows) => names.map((name, at) => {
 });
 
 /** Puts an apostrophe before a text that a spreadsheet would run as a formula. */
-const inert = text => (/^\s*[=+\-@]/.test(text) && !/^[-+](\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i.test(text) ? `'${text}` : text);
+const inert = text => (/^\s*[=+\-@]/.test(text) && !/^[-+]((\d+\.?\d*|\.\d+)(e[-+]?\d+)?|inf|infinity)$/i.test(text) ? `'${text}` : text);
 
 /** As in RFC 4180. Some spreadsheets also split at semicolons and tabs. */
 const quoted = text => (/^$|[",;\t\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text);
@@ -40,13 +40,9 @@ const json = value => (Array.isArray(value) ? `[${value.map(json).join(',')}]`
   : typeof value === 'string' ? utf8(JSON.stringify(decode(value) ?? escaped(value)))
   : value instanceof Error ? utf8(JSON.stringify({error: value.message})) : String(value));
 
-/** The last digits of a floating-point sum are rounding errors, which depend on the order of the rows. */
-const SUM = new Intl.NumberFormat('en', {maximumSignificantDigits: 12, maximumFractionDigits: 4, roundingPriority: 'morePrecision', useGrouping: false});
-
-/** The files for the reply to a query. Values keep all their digits, except the floating-point numbers of one that hasSums. */
-export function tableFiles([names, types, rows], hasSums) {
-  const value = (cell, type) => (type === 'BOOL' ? !!cell : hasSums && isFloat(type) && Number.isFinite(+cell) ? SUM.format(cell) : plain(cell, type));
-  const typed = row => row.map((cell, at) => (cell === null ? null : value(cell, types[at])));
+/** The files for the reply to a query. Numbers keep all their digits. */
+export function tableFiles([names, types, rows]) {
+  const typed = row => row.map((cell, at) => (cell === null ? null : valueOf(cell, types[at])));
   const keys = names.map((name, at) => json(names.indexOf(name) === at ? name : `${name}_${at + 1}`));
   const member = (cell, at) => `${keys[at]}:${isNumber(types[at]) && /^-?\d/.test(cell) ? cell : json(cell)}`; // inf and nan are strings
   return {

@@ -1,5 +1,5 @@
 // SQL with a grid, a chart and the plan, and the loading of files.
-import {call, Failure, toMap} from './api.js';
+import {call, Failure, toMap, withDoubt} from './api.js';
 import {decode, escaped, fromArray, message, preview, unescaped, utf8} from './bytes.js';
 import {ask} from './dialog.js';
 import {Editor} from './editor.js';
@@ -33,7 +33,7 @@ function placeOf({message}) {
 /** Rewords the error for a missing table. SQL reads a name without quotes in lower case, so the table may only seem to be missing. */
 function explained(error, tables = []) {
   const [, missing] = /^ERR relation "(.*)" does not exist/.exec(error.message) ?? [];
-  const similar = tables.map(({name}) => decode(name)).find(name => name !== missing && name?.toLowerCase() === missing);
+  const similar = missing && tables.map(({name}) => decode(name)).find(name => name !== missing && name?.toLowerCase() === missing.toLowerCase());
   return missing ? new Failure(`ERR This store has no table ${missing}.${similar ? ` Write "${similar}" with its double quotes.` : ''}`) : error;
 }
 
@@ -44,8 +44,7 @@ function Result({result: {reply, keys, statement, store, millis, isPlan}}) {
   const rows = allRows.slice(0, ROWS_MAX);
   const device = plan.data?.trim().split('\n').at(-1);
   const [error, setError] = useState(null);
-  const whole = async () => tableFiles(
-    allRows.length > ROWS_MAX ? await call(['TABLE.SQL_RO', keys.length, ...keys, statement], {store}) : reply, /\b(SUM|AVG)\s*\(/i.test(statement));
+  const whole = async () => tableFiles(allRows.length > ROWS_MAX ? await call(['TABLE.SQL_RO', keys.length, ...keys, statement], {store}) : reply);
   const tools = html`
     ${device && html`<span title=${device}><${Badge} tone="accent">${device.startsWith('GPU') ? 'GPU' : 'CPU'}<//></span>`}
     <div class="tabs">${['Grid', 'Chart', 'Plan'].map(name => html`<button aria-current=${name === tab} onClick=${() => setTab(name)}>${name}</button>`)}</div>
@@ -92,7 +91,7 @@ export function Sql({store, table}) {
     } catch (error) {
       setState(signal.aborted
         ? {error: isChange && new Failure('ERR Stopped waiting. The statement may have run.')}
-        : {error: explained(error, tables.data?.leaves), place: placeOf(error)});
+        : {error: explained(isChange ? withDoubt(error) : error, tables.data?.leaves), place: placeOf(error)});
     }
   });
   const edit = change => {

@@ -3,7 +3,7 @@ import {all, call, Failure, orElse, pipeline, toMap} from './api.js';
 import {beginning, escaped, preview} from './bytes.js';
 import {Content, Preview} from './content.js';
 import {ask, ShowAll} from './dialog.js';
-import {count, counted, size} from './format.js';
+import {count, counted, float, size} from './format.js';
 import {mayBeEncoded, WHOLE} from './formats.js';
 import {ConsumerGroups} from './groups.js';
 import {go, link, useLoad, useState} from './hooks.js';
@@ -121,7 +121,7 @@ function Rows({store, name, type, filter, isAscending}) {
       <${IconButton} icon="trash" label="Remove" onClick=${() => remove(row)} />`,
   };
   const column = (title, at) => ({title, kind: /^(Index|ID|Score|Field)$/.test(title) ? 'mono short' : 'mono fill', cell: row =>
-    (at > 0 && hasEncodedFields(row) ? html`<${FieldsCell} fields=${row.fields} />` : html`<${Cell} title=${title} bytes=${String(row[at])} />`)});
+    (at > 0 && hasEncodedFields(row) ? html`<${FieldsCell} fields=${row.fields} />` : html`<${Cell} title=${title} bytes=${title === 'Score' ? float(row[at]) : String(row[at])} />`)});
   const summary = (rows, searched, next) => (filter
     ? `${count(rows.length)} found in ${counted(searched, commands.noun)}${!page.isDone ? ' so far…' : next === null ? '' : '. The next page searches further.'}`
     : `${counted(rows.length, 'row')} on this page`);
