@@ -2,7 +2,6 @@ package io.hydrion.benchmarks;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
-import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
@@ -115,7 +114,7 @@ public final class TableServerBenchmark {
         () -> {
           TableLog.Insertion insertion = new TableLog.Insertion(Query.unlimited());
           TableFile file =
-              TableFile.open(ByteSource.of(stream), LoadOptions.NONE, Budget.NONE, () -> {});
+              TableFile.open(ByteSource.of(stream), LoadOptions.NONE, Query.unlimited());
           file.read(file.schema(), insertion::add);
           insertion.finish();
         });

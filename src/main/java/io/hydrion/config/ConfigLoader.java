@@ -17,6 +17,7 @@ import static io.hydrion.config.Directives.SHARDS;
 import static io.hydrion.config.Directives.SHARDS_MAX;
 
 import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.util.ByteOrderMark;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.ConfigText;
@@ -35,6 +36,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,6 +49,9 @@ final class ConfigLoader {
   static final String STDIN = "standard input";
 
   private static final int INCLUDE_DEPTH_MAX = 32;
+
+  /** Characters that come with text from a web page: invisible ones, and typographic quotes. */
+  private static final Pattern PASTED = Pattern.compile("[\\p{Zs}\\p{Cf}\\p{Pi}\\p{Pf}&&[^ ]]");
 
   private final Object[] values = new Object[Directive.all().size()];
   private final @Nullable Origin[] origins = new Origin[values.length];
@@ -84,7 +90,7 @@ final class ConfigLoader {
           includedAt == null ? null : "include");
     }
     if (ConfigParser.isStructured(path)) {
-      StructuredParser.parse(content, path, this::apply);
+      StructuredParser.parse(ByteOrderMark.toUtf8(content), path, this::apply);
     } else {
       ConfigParser.parse(content, FILE, path, this::apply);
     }
@@ -287,7 +293,17 @@ final class ConfigLoader {
   }
 
   private static ConfigException fault(SourceLine line, String message) {
-    return new ConfigException(message, line.origin(), line.name());
+    return new ConfigException(message + hint(line), line.origin(), line.name());
+  }
+
+  /** Points out a likely cause of an error that is hard to see in the statement itself. */
+  private static String hint(SourceLine line) {
+    Matcher pasted = PASTED.matcher(String.join(" ", line.words()));
+    if (pasted.find()) {
+      int character = pasted.group().codePointAt(0);
+      return " (the line has a %s, U+%04X)".formatted(Character.getName(character), character);
+    }
+    return line.arguments().contains("#") ? " (a comment needs a line of its own)" : "";
   }
 
   /** Makes the checks that concern several statements, and builds the configuration. */

@@ -1,9 +1,9 @@
 package io.hydrion.config;
 
+import io.hydrion.util.ByteOrderMark;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.ConfigText;
 import io.hydrion.util.text.QuotedWords;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -29,17 +29,14 @@ final class ConfigParser {
   static void parse(
       byte[] content, String source, @Nullable String file, Consumer<SourceLine> consumer) {
     int number = 0;
-    int start = 0;
-    while (start <= content.length) {
-      int end = start;
-      while (end < content.length && content[end] != '\n') {
-        end++;
-      }
-      number++;
-      String line = new String(content, start, end - start, StandardCharsets.ISO_8859_1);
-      parseLine(trim(line), source, file, number, consumer);
-      start = end + 1;
+    for (String line : lines(content)) {
+      parseLine(trim(line), source, file, ++number, consumer);
     }
+  }
+
+  /** Returns the lines of a file, with one character for each byte. */
+  static List<String> lines(byte[] content) {
+    return List.of(Bytes.string(ByteOrderMark.toUtf8(content)).split("\r\n?|\n", -1));
   }
 
   /** Parses one line, with one byte per char, and passes its statement, if any, to the consumer. */

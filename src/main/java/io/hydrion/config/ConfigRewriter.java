@@ -95,7 +95,7 @@ final class ConfigRewriter implements Kind.RewriteSink {
     if (content.length == 0) {
       return;
     }
-    for (String raw : new String(content, StandardCharsets.ISO_8859_1).split("\n", -1)) {
+    for (String raw : ConfigParser.lines(content)) {
       readLine(ConfigParser.trim(raw));
     }
   }

@@ -1,5 +1,6 @@
 package io.hydrion.config;
 
+import io.hydrion.util.ByteOrderMark;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.ConfigText;
@@ -44,7 +45,7 @@ public final class Secrets {
   private static String read(Path file) throws IOException {
     try (InputStream in = Files.newInputStream(file)) {
       byte[] bytes = in.readNBytes(BYTES_MAX + 1);
-      String secret = Bytes.string(bytes).replaceFirst("[\r\n]++\\z", "");
+      String secret = Bytes.string(ByteOrderMark.toUtf8(bytes)).replaceFirst("[\r\n]++\\z", "");
       if (secret.isEmpty() || bytes.length > BYTES_MAX) {
         throw new IOException("a secret must have 1 to " + BYTES_MAX + " bytes");
       }

@@ -45,7 +45,13 @@ public final class ShellSession implements AutoCloseable {
 
   /** Runs a command, following cluster redirects, and returns the reply, which may be an error. */
   public Object execute(List<String> words) throws IOException {
-    Object reply = exchange(words);
+    return execute(words, null);
+  }
+
+  /** Runs a command that may have a last argument of many bytes, which is not copied. */
+  public Object execute(List<String> words, byte @Nullable [] last) throws IOException {
+    List<?> all = last == null ? words : Stream.concat(words.stream(), Stream.of(last)).toList();
+    Object reply = exchange(all);
     // Do not follow redirects after MULTI or WATCH: on another node, the command would run outside
     // its transaction.
     for (int i = 0; i < REDIRECTS_MAX && !isInMulti && !isWatching; i++) {
@@ -59,7 +65,7 @@ public final class ShellSession implements AutoCloseable {
       if (redirect.group(1).equals("ASK")) {
         exchange(List.of("ASKING"));
       }
-      reply = exchange(words);
+      reply = exchange(all);
     }
     remember(words, reply);
     return reply;
@@ -110,7 +116,7 @@ public final class ShellSession implements AutoCloseable {
     return index < words.size() ? Bytes.upper(words.get(index)) : "";
   }
 
-  private Object exchange(List<String> words) throws IOException {
+  private Object exchange(List<?> words) throws IOException {
     connect();
     return send(words);
   }
@@ -143,7 +149,7 @@ public final class ShellSession implements AutoCloseable {
     }
   }
 
-  private Object send(List<String> words) throws IOException {
+  private Object send(List<?> words) throws IOException {
     try {
       open().send(words.toArray());
       open().flush();

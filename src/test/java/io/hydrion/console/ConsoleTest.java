@@ -475,7 +475,8 @@ class ConsoleTest extends ConsoleFixture {
     browser.upload(
         Files.writeString(
             folder.resolve("sales.csv"),
-            "day,city,price\n2024-01-01,Rome,20\n2024-01-02,Oslo,7\n2024-01-03,Rome,4\n"));
+            "day,city,price\n01/01/2024,Rome,20\n02/01/2024,Oslo,7\n03/01/2024,Rome,4\n"));
+    browser.type("Options", "DATEFORMAT '%d/%m/%Y'");
     browser.confirm("Load");
     browser.sees("sales is loaded: 3 rows");
     browser.click("Run");

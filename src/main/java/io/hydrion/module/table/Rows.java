@@ -10,7 +10,9 @@ import io.hydrion.module.table.data.Utf8;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.data.Vector;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** Rows to insert, buffered by column. Not thread-safe. */
@@ -18,12 +20,16 @@ public final class Rows {
   private final Schema schema;
   private final List<ColumnBuilder> columns = new ArrayList<>();
 
+  /** The columns that have been given by {@link #borrow}, in place of their builders' values. */
+  private final @Nullable Vector[] borrowed;
+
   public Rows(Schema schema) {
     this(schema, Budget.NONE);
   }
 
   public Rows(Schema schema, Budget memory) {
     this.schema = schema;
+    borrowed = new Vector[schema.columns().size()];
     for (Column column : schema.columns()) {
       columns.add(new ColumnBuilder(column.type(), memory));
     }
@@ -34,17 +40,34 @@ public final class Rows {
   }
 
   public int size() {
-    return columns.getFirst().size();
+    return borrowed[0] instanceof Vector values ? values.size() : columns.getFirst().size();
   }
 
   /** The column at a schema position. All columns must end up with the same length. */
   public ColumnBuilder column(int i) {
+    if (borrowed[i] instanceof Vector values) {
+      borrowed[i] = null;
+      columns.get(i).append(values);
+    }
     return columns.get(i);
+  }
+
+  /**
+   * Fills an empty column without copying, so that strings keep their dictionary. They are copied
+   * only if {@link #column} is called.
+   */
+  public void borrow(int i, Vector values) {
+    borrowed[i] = values;
+  }
+
+  /** Returns a view of a column, without copying. */
+  public Vector vector(int i) {
+    return borrowed[i] instanceof Vector values ? values : columns.get(i).view();
   }
 
   /** Returns views of all columns, without copying. */
   public Vector[] vectors() {
-    return columns.stream().map(ColumnBuilder::view).toArray(Vector[]::new);
+    return IntStream.range(0, columns.size()).mapToObj(this::vector).toArray(Vector[]::new);
   }
 
   /** Adds a row of values in the form that {@link Vector#get} returns. */
@@ -77,6 +100,7 @@ public final class Rows {
   /** Removes all rows and reuses their memory, so earlier views of the columns become invalid. */
   public void clear() {
     columns.forEach(ColumnBuilder::clear);
+    Arrays.fill(borrowed, null);
   }
 
   private TableException width(int values) {
@@ -87,7 +111,7 @@ public final class Rows {
   public void check() {
     for (int i = 0; i < columns.size(); i++) {
       Column column = schema.columns().get(i);
-      Vector values = columns.get(i).view();
+      Vector values = vector(i);
       if (values.size() != size()) {
         throw TableException.invalid(
             "column '%s' has %d values, not %d", column.name(), values.size(), size());
@@ -119,7 +143,7 @@ public final class Rows {
     long[] longs = values.longs();
     long min = type.min();
     long max = type.max();
-    int count = Math.min(longs.length, values.size());
+    int count = min == Long.MIN_VALUE ? 0 : Math.min(longs.length, values.size());
     for (int i = 0; i < count; i++) {
       if ((longs[i] < min || longs[i] > max) && !values.isNull(i)) {
         throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error(
@@ -130,7 +154,7 @@ public final class Rows {
     if (type.kind() != Type.Kind.TEXT || Utf8.isAscii(pool.bytes(), 0, pool.start(pool.size()))) {
       return;
     }
-    for (int i = 0; i < values.size(); i++) {
+    for (int i = 0; i < pool.size(); i++) {
       if (!Utf8.isValid(pool.bytes(), pool.start(i), pool.length(i))) {
         throw TableException.value("column '%s' must be UTF-8", column.name());
       }

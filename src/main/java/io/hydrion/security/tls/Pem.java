@@ -2,6 +2,7 @@ package io.hydrion.security.tls;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import io.hydrion.util.ByteOrderMark;
 import io.hydrion.util.io.OsErrors;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -52,7 +53,7 @@ record Pem(String label, String text) {
     if (bytes.length > FILE_BYTES_MAX) {
       throw new IOException(file + ": too large for a PEM file");
     }
-    return new String(bytes, ISO_8859_1);
+    return new String(ByteOrderMark.toUtf8(bytes), ISO_8859_1);
   }
 
   /** The certificates of a file, in its order; at least one. */

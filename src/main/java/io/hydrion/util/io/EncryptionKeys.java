@@ -2,6 +2,7 @@ package io.hydrion.util.io;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import io.hydrion.util.ByteOrderMark;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -81,7 +82,7 @@ public final class EncryptionKeys {
       throw new EncryptionException(file + " is too long for a key file");
     }
     List<SecretKey> masters = new ArrayList<>();
-    List<String> lines = new String(content, ISO_8859_1).lines().map(String::strip).toList();
+    List<String> lines = text(content).lines().map(String::strip).toList();
     for (int i = 0; i < lines.size(); i++) {
       String line = lines.get(i);
       if (line.matches("\\p{XDigit}{64}")) {
@@ -97,6 +98,10 @@ public final class EncryptionKeys {
     return new EncryptionKeys(List.copyOf(masters), file);
   }
 
+  private static String text(byte[] content) {
+    return new String(ByteOrderMark.toUtf8(content), ISO_8859_1);
+  }
+
   /** Creates a key file, which must not exist, with a new key. Only its owner can read it. */
   public static void generate(Path file) throws IOException {
     writeWithNewKey(file, "");
@@ -108,7 +113,7 @@ public final class EncryptionKeys {
     Path file = link.toRealPath();
     read(file);
     Path next = file.resolveSibling(file.getFileName() + ".new");
-    writeWithNewKey(next, Files.readString(file, ISO_8859_1));
+    writeWithNewKey(next, text(Files.readAllBytes(file)));
     try {
       var view = Files.getFileAttributeView(next, PosixFileAttributeView.class);
       if (view != null) {

@@ -22,7 +22,6 @@ public final class DatePattern {
               "%d/%m/%Y",
               "%m/%d/%Y",
               "%d.%m.%Y",
-              "%m.%d.%Y",
               "%d-%m-%Y",
               "%m-%d-%Y",
               "%b %d %Y",
@@ -69,6 +68,16 @@ public final class DatePattern {
           LENGTH_MAX);
     }
     return TimeParser.strptime(text, fields);
+  }
+
+  @Override
+  public boolean equals(@Nullable Object other) {
+    return other instanceof DatePattern that && pattern.equals(that.pattern);
+  }
+
+  @Override
+  public int hashCode() {
+    return pattern.hashCode();
   }
 
   @Override

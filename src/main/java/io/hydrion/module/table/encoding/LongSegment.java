@@ -18,7 +18,7 @@ record LongSegment(Type type, Longs values, long[] nulls, long low, long high) i
     long low = Long.MAX_VALUE;
     long high = Long.MIN_VALUE;
     for (int i = 0; i < n; i++) {
-      if (!NullBits.get(nulls, i)) {
+      if ((values[i] < low || values[i] > high) && !NullBits.get(nulls, i)) {
         low = Math.min(low, values[i]);
         high = Math.max(high, values[i]);
       }
@@ -33,7 +33,8 @@ record LongSegment(Type type, Longs values, long[] nulls, long low, long high) i
       }
       values = filled;
     }
-    return new LongSegment(from.type(), Longs.encode(values, n), nulls, low, high);
+    Longs encoded = low > high ? Longs.encode(values, n) : Longs.encode(values, n, low, high);
+    return new LongSegment(from.type(), encoded, nulls, low, high);
   }
 
   /** Wraps externally encoded values and computes their bounds, which must fit the type. */

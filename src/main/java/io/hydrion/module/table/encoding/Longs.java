@@ -1,6 +1,8 @@
 package io.hydrion.module.table.encoding;
 
 import io.hydrion.module.table.data.Scratch;
+import it.unimi.dsi.fastutil.longs.Long2IntMap;
+import it.unimi.dsi.fastutil.longs.Long2IntOpenHashMap;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -50,18 +52,28 @@ public sealed interface Longs
     }
     long low = values[0];
     long high = values[0];
-    int runs = 1;
     for (int i = 1; i < n; i++) {
-      long value = values[i];
-      low = Math.min(low, value);
-      high = Math.max(high, value);
-      runs += value == values[i - 1] ? 0 : 1;
+      // The branches are rarely taken, and so are faster than Math.min and Math.max.
+      if (values[i] < low) {
+        low = values[i];
+      } else if (values[i] > high) {
+        high = values[i];
+      }
     }
+    return encode(values, n, low, high);
+  }
+
+  /** Encodes at least one value, given the smallest and the largest. */
+  static Longs encode(long[] values, int n, long low, long high) {
     // If high - low overflows, the difference is negative, which correctly gives a width of 64
     // bits.
     int bits = 64 - Long.numberOfLeadingZeros(high - low);
-    long runBytes = 12L * runs;
-    if (runBytes < (long) n * bits / 8 / 4 || bits == 0) {
+    long runBytesMax = (long) n * bits / 8 / 4;
+    int runs = 1;
+    for (int i = 1; i < n && 12L * runs < runBytesMax; i++) {
+      runs += values[i] == values[i - 1] ? 0 : 1;
+    }
+    if (12L * runs < runBytesMax || bits == 0) {
       return runs(values, n, runs);
     }
     if (bits > 16) {
@@ -116,24 +128,30 @@ public sealed interface Longs
 
   /** Dictionary-encodes the values, or returns null if too many are distinct. */
   private static @Nullable Longs indexed(long[] values, int n) {
-    long[] table = new long[TABLE_MAX];
-    int known = 0;
-    for (int i = 0; i < n; i++) {
-      int at = Arrays.binarySearch(table, 0, known, values[i]);
-      if (at < 0) {
-        if (known == TABLE_MAX) {
-          return null;
-        }
-        at = -at - 1;
-        System.arraycopy(table, at, table, at + 1, known++ - at);
-        table[at] = values[i];
-      }
-    }
+    Long2IntMap numbers = new Long2IntOpenHashMap(2 * TABLE_MAX);
+    numbers.defaultReturnValue(-1);
     byte[] codes = new byte[n];
     for (int i = 0; i < n; i++) {
-      codes[i] = (byte) Arrays.binarySearch(table, 0, known, values[i]);
+      int number = numbers.get(values[i]);
+      if (number < 0) {
+        number = numbers.size();
+        if (number == TABLE_MAX) {
+          return null;
+        }
+        numbers.put(values[i], number);
+      }
+      codes[i] = (byte) number;
     }
-    return new Indexed(Arrays.copyOf(table, known), codes);
+    long[] table = numbers.keySet().toLongArray();
+    Arrays.sort(table);
+    byte[] ranks = new byte[TABLE_MAX];
+    for (int rank = 0; rank < table.length; rank++) {
+      ranks[numbers.get(table[rank])] = (byte) rank;
+    }
+    for (int i = 0; i < n; i++) {
+      codes[i] = ranks[codes[i] & 0xff];
+    }
+    return new Indexed(table, codes);
   }
 
   /**

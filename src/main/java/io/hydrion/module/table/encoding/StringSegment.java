@@ -1,6 +1,7 @@
 package io.hydrion.module.table.encoding;
 
 import io.hydrion.memory.Budget;
+import io.hydrion.memory.Heap;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Comparison;
 import io.hydrion.module.table.data.Scratch;
@@ -9,6 +10,8 @@ import io.hydrion.module.table.data.StringTable;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
+import java.util.Arrays;
+import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,13 +27,45 @@ record StringSegment(
     implements Segment {
   static final Longs NO_CODES = new Longs.Plain(new long[0]);
 
+  private static final int SAMPLED_ROWS_MIN = 4 * Scratch.ROWS;
+  private static final int SAMPLED_REPEATS_MAX = 20;
+
   static StringSegment of(Vector from, long[] nulls, boolean needsDictionary) {
     int n = from.size();
-    long[] codes = new long[n];
-    StringPool dictionary = dictionary(from, nulls, needsDictionary ? n : dictionaryMax(n), codes);
-    return dictionary == null
-        ? of(from.type(), exact(from).trimmed(), NO_CODES, nulls, n)
-        : of(from.type(), dictionary.trimmed(), Longs.encode(codes, n), nulls, n);
+    if (needsDictionary || mayRepeat(from)) {
+      long[] codes = new long[n];
+      StringPool dictionary =
+          dictionary(from, nulls, needsDictionary ? n : dictionaryMax(n), codes);
+      if (dictionary != null) {
+        return of(from.type(), dictionary.trimmed(), Longs.encode(codes, n), nulls, n);
+      }
+    }
+    return of(from.type(), exact(from), NO_CODES, nulls, n);
+  }
+
+  /**
+   * Returns false if a random sample has so few equal strings that no dictionary would pay. If half
+   * of the rows were repeats, about 60 pairs in the sample would be equal, or more.
+   */
+  private static boolean mayRepeat(Vector from) {
+    int n = from.size();
+    if (n < SAMPLED_ROWS_MIN || from.entries() != null) {
+      return true;
+    }
+    // A fixed seed gives the same encoding on each server. The gaps have a geometric distribution.
+    SplittableRandom random = new SplittableRandom(0);
+    double gap = Math.sqrt(n / 120.0) - 0.5;
+    StringTable distinct = new StringTable(Budget.NONE);
+    int sampled = 0;
+    for (int row = 0; row < n; row += 1 + (int) (gap * random.nextExponential())) {
+      if (!from.isNull(row)) {
+        distinct.add(from.pool(), row);
+      }
+      if (++sampled - distinct.size() > SAMPLED_REPEATS_MAX) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /**
@@ -48,13 +83,26 @@ record StringSegment(
   private static @Nullable StringPool dictionary(
       Vector from, long[] nulls, int stringsMax, long[] codes) {
     StringTable distinct = new StringTable(Budget.NONE);
+    // If the strings come from a dictionary, hash each only once: this has its code, plus one.
+    boolean isCoded = from.entries() != null && from.pool().size() <= 4L * codes.length;
+    int[] known = new int[isCoded ? from.pool().size() + 1 : 0];
     long last = 0;
     for (int i = 0; i < codes.length; i++) {
-      last = NullBits.get(nulls, i) ? last : distinct.add(from.pool(), from.entry(i));
-      codes[i] = last;
-      if (distinct.size() > stringsMax) {
-        return null;
+      int entry = from.entry(i);
+      if (NullBits.get(nulls, i)) {
+        codes[i] = last;
+        continue;
       }
+      last = isCoded ? known[entry] - 1 : -1;
+      if (last < 0) {
+        last = distinct.add(from.pool(), entry);
+        if (distinct.size() > stringsMax) {
+          return null;
+        } else if (isCoded) {
+          known[entry] = (int) last + 1;
+        }
+      }
+      codes[i] = last;
     }
     return distinct.pool();
   }
@@ -78,11 +126,17 @@ record StringSegment(
     return new StringSegment(type, size, pool, codes, nulls, lowest, highest);
   }
 
-  /** The strings of all rows, stored contiguously. */
+  /** Copies the strings of all rows into arrays without spare capacity. */
   private static StringPool exact(Vector from) {
+    StringPool pool = from.pool();
+    int n = from.size();
+    if (from.entries() == null && from.nulls() == null && n > 0 && pool.start(0) == 0) {
+      return new StringPool(
+          Heap.copy(pool.bytes(), 0, pool.start(n)), Arrays.copyOf(pool.offsets(), n + 1), n);
+    }
     ColumnBuilder copy = new ColumnBuilder(from.type(), Budget.NONE);
     copy.append(from);
-    return copy.view().pool();
+    return copy.view().pool().trimmed();
   }
 
   @Override

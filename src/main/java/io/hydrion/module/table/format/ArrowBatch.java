@@ -5,11 +5,16 @@ import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.format.ArrowNested.Bounds;
+import io.hydrion.module.table.format.ArrowNested.Child;
 import io.hydrion.module.table.format.RowAssembler.Values;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.IntBuffer;
+import java.util.List;
+import java.util.Map;
+import java.util.function.IntToLongFunction;
 import org.apache.arrow.flatbuf.CompressionType;
 import org.apache.arrow.flatbuf.RecordBatch;
 import org.jspecify.annotations.Nullable;
@@ -26,18 +31,16 @@ final class ArrowBatch {
   private final RecordBatch batch;
   private final Body body;
   private final @Nullable Compression compression;
-  private final int size;
+  private final Map<Long, ColumnBuilder> dictionaries;
   private int node;
   private int buffer;
   private int views;
 
-  /**
-   * The location of an Arrow record batch's buffers, with the memory budget and cancellation check
-   * for decompressing them.
-   */
-  record Body(ByteSource source, long offset, long length, Budget memory, Runnable check) {}
+  /** The location of an Arrow record batch's buffers, with the budget for decompressing them. */
+  record Body(ByteSource source, long offset, long length, Budget memory) {}
 
-  ArrowBatch(RecordBatch batch, Body body) {
+  ArrowBatch(RecordBatch batch, Body body, Map<Long, ColumnBuilder> dictionaries) {
+    this.dictionaries = dictionaries;
     this.batch = batch;
     this.body = body;
     compression =
@@ -48,14 +51,17 @@ final class ArrowBatch {
               case CompressionType.ZSTD -> Compression.ZSTD;
               default -> throw TableException.format("the Arrow stream has an unknown codec");
             };
-    if (batch.length() < 0 || batch.length() > Integer.MAX_VALUE - 8) {
-      throw TableException.format("an Arrow batch of %d rows", batch.length());
-    }
-    size = (int) batch.length();
   }
 
   int size() {
-    return size;
+    return checkSize(batch.length());
+  }
+
+  private static int checkSize(long rows) {
+    if (rows < 0 || rows > Integer.MAX_VALUE - 8) {
+      throw TableException.format("an Arrow batch of %d rows", rows);
+    }
+    return (int) rows;
   }
 
   /** Reads the record batch's next buffer, which must hold at least the given number of bytes. */
@@ -74,14 +80,14 @@ final class ArrowBatch {
               : ByteBuffer.wrap(
                   length == 0
                       ? Bytes.EMPTY
-                      : compression.decompress(data, length, body.memory, body.check));
+                      : compression.decompress(data, length, body.memory, body.memory::check));
     }
     TableException.checkFormat(data.capacity() >= bytes, "an Arrow column is too short");
     return data.order(ByteOrder.LITTLE_ENDIAN);
   }
 
   /** The validity bitmap; empty if no value is NULL. */
-  private ByteBuffer validity() {
+  private ByteBuffer validity(int size) {
     var of = batch.nodes(node++);
     if (of.length() != size) {
       throw TableException.format("an Arrow column has %d rows, not %d", of.length(), size);
@@ -93,8 +99,20 @@ final class ArrowBatch {
     return bits.capacity() == 0 || (bits.get(row / 8) >> row % 8 & 1) != 0;
   }
 
-  /** Opens the next column. */
-  Values values(ArrowColumn column) {
+  /** Opens the next column, which has this many rows. */
+  Values open(ArrowColumn column, int size) {
+    if (column.dictionary() == ArrowColumn.NO_DICTIONARY) {
+      return values(column, size);
+    }
+    ColumnBuilder dictionary = dictionaries.get(column.dictionary());
+    if (dictionary == null) {
+      throw TableException.format("an Arrow column without its dictionary");
+    }
+    return codes(column, size, dictionary.view());
+  }
+
+  /** Opens the next column, which holds values rather than codes. */
+  Values values(ArrowColumn column, int size) {
     // Limit the row count explicitly for columns whose values take no bytes, because the input size
     // does not bound it.
     if (column.takesNoBytes() && size > Math.max(body.length, 1 << 20)) {
@@ -104,7 +122,7 @@ final class ArrowBatch {
       node++;
       return NULLS;
     }
-    ByteBuffer valid = validity();
+    ByteBuffer valid = validity(size);
     long width = column.bytes();
     return switch (column.layout()) {
       case NOTHING -> throw new IllegalStateException();
@@ -127,13 +145,72 @@ final class ArrowBatch {
         yield byRow(
             valid, (row, to) -> append(from, ends.getLong(8 * row), ends.getLong(8 * row + 8), to));
       }
-      case VIEWS -> views(valid);
+      case VIEWS -> views(valid, size);
       case FIXED_STRINGS -> {
         ByteBuffer from = next(width * size);
         yield byRow(valid, (row, to) -> append(from, row * width, (row + 1) * width, to));
       }
+      case TIMES -> {
+        ByteBuffer from = next(width * size);
+        yield byRow(
+            valid,
+            (row, to) -> to.appendValue(column.timeFormat().format(from, row * column.bytes())));
+      }
+      case LISTS, LIST_VIEWS, FIXED_LISTS -> {
+        Bounds bounds = bounds(column, size);
+        yield asJson(valid, ArrowNested.list(bounds, child(column.children().getFirst())));
+      }
+      case MAPS -> {
+        Bounds bounds = bounds(column, size);
+        validity(nextSize()); // of the entries, which are never NULL
+        yield asJson(valid, ArrowNested.map(bounds, children(column.children().getFirst())));
+      }
+      case STRUCTS -> asJson(valid, ArrowNested.struct(children(column)));
     };
   }
+
+  // ---- nested columns
+
+  private Bounds bounds(ArrowColumn column, int size) {
+    long width = column.bytes();
+    if (column.layout() == ArrowColumn.Layout.FIXED_LISTS) {
+      return new Bounds(row -> row * width, row -> (row + 1) * width);
+    } else if (column.layout() == ArrowColumn.Layout.LIST_VIEWS) {
+      IntToLongFunction starts = offsets(width, size);
+      IntToLongFunction sizes = offsets(width, size);
+      return new Bounds(starts, row -> starts.applyAsLong(row) + sizes.applyAsLong(row));
+    }
+    IntToLongFunction starts = offsets(width, size == 0 ? 0 : size + 1);
+    return new Bounds(starts, row -> starts.applyAsLong(row + 1));
+  }
+
+  private IntToLongFunction offsets(long width, int count) {
+    ByteBuffer from = next(width * count);
+    return i -> width == Long.BYTES ? from.getLong(8 * i) : from.getInt(4 * i);
+  }
+
+  private int nextSize() {
+    return checkSize(batch.nodes(node).length());
+  }
+
+  private List<Child> children(ArrowColumn column) {
+    return column.children().stream().map(this::child).toList();
+  }
+
+  /** Reads all values of the next column. */
+  private Child child(ArrowColumn column) {
+    int size = nextSize();
+    ColumnBuilder all = new ColumnBuilder(column.type(), body.memory);
+    open(column, size).read(0, size, all);
+    return new Child(column, all.view());
+  }
+
+  private static Values asJson(ByteBuffer valid, JsonText.Row content) {
+    return (start, n, to) ->
+        JsonText.append(start, n, (row, json) -> isSet(valid, row) && content.write(row, json), to);
+  }
+
+  // ---- flat columns
 
   private static Values integers(ArrowColumn column, ByteBuffer valid, ByteBuffer from) {
     WideNumbers wide = column.wide();
@@ -217,7 +294,7 @@ final class ArrowBatch {
     }
   }
 
-  private Values views(ByteBuffer valid) {
+  private Values views(ByteBuffer valid, int size) {
     ByteBuffer from = next((long) VIEW_BYTES * size);
     long count = batch.variadicBufferCounts(views++);
     if (count < 0 || count > batch.buffersLength() - buffer) {
@@ -242,8 +319,8 @@ final class ArrowBatch {
   }
 
   /** Opens the next column, which holds codes of the values in a dictionary. */
-  Values codes(ArrowColumn column, Vector dictionary) {
-    ByteBuffer valid = validity();
+  private Values codes(ArrowColumn column, int size, Vector dictionary) {
+    ByteBuffer valid = validity(size);
     int bytes = column.codeBytes();
     ByteBuffer from = next((long) bytes * size);
     return byRow(

@@ -3,15 +3,24 @@ package io.hydrion.module.table.format;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
 import org.apache.arrow.flatbuf.Date;
 import org.apache.arrow.flatbuf.DateUnit;
 import org.apache.arrow.flatbuf.Decimal;
 import org.apache.arrow.flatbuf.Field;
 import org.apache.arrow.flatbuf.FixedSizeBinary;
+import org.apache.arrow.flatbuf.FixedSizeList;
 import org.apache.arrow.flatbuf.FloatingPoint;
 import org.apache.arrow.flatbuf.Int;
+import org.apache.arrow.flatbuf.Interval;
+import org.apache.arrow.flatbuf.IntervalUnit;
 import org.apache.arrow.flatbuf.Precision;
+import org.apache.arrow.flatbuf.Time;
 import org.apache.arrow.flatbuf.TimeUnit;
 import org.apache.arrow.flatbuf.Timestamp;
 import org.jspecify.annotations.Nullable;
@@ -32,7 +41,21 @@ final class ArrowColumn {
     LARGE_STRINGS,
     /** Arrow string views: short strings are inline, and longer ones are in separate buffers. */
     VIEWS,
-    FIXED_STRINGS
+    FIXED_STRINGS,
+    /** Times of day and intervals, which become text. */
+    TIMES,
+    /** Lists that are delimited by offsets. */
+    LISTS,
+    /** Lists that each have an offset and a size. */
+    LIST_VIEWS,
+    FIXED_LISTS,
+    MAPS,
+    STRUCTS
+  }
+
+  /** Writes a stored time as text. */
+  interface TimeFormat {
+    byte[] format(ByteBuffer from, int at);
   }
 
   private final String name;
@@ -41,11 +64,12 @@ final class ArrowColumn {
   private Type type = Type.I64;
   private Layout layout = Layout.INTEGERS;
 
-  /** The size of one value or dictionary code. */
+  /** The size of one value or offset, or the number of elements of a fixed-size list. */
   private int bytes = Long.BYTES;
 
   private final int codeBytes;
   private boolean signed = true;
+  private boolean isNested;
   private @Nullable WideNumbers wide;
 
   /** The multiplier and divisor that convert a stored number to the unit of the table's type. */
@@ -53,7 +77,15 @@ final class ArrowColumn {
 
   private long divisor = 1;
 
-  ArrowColumn(Field field) {
+  private TimeFormat timeFormat = (from, at) -> Bytes.EMPTY;
+  private final List<ArrowColumn> children = new ArrayList<>();
+
+  /**
+   * @param all receives this column and all that are nested in it
+   */
+  ArrowColumn(Field field, int depth, List<ArrowColumn> all) {
+    all.add(this);
+    JsonText.checkSchema(depth, all.size());
     name = field.name() == null ? "" : field.name();
     nullable = field.nullable();
     var encoding = field.dictionary();
@@ -117,11 +149,102 @@ final class ArrowColumn {
               Type.BYTES,
               Layout.FIXED_STRINGS,
               ((FixedSizeBinary) field.type(new FixedSizeBinary())).byteWidth());
+      case org.apache.arrow.flatbuf.Type.Time,
+          org.apache.arrow.flatbuf.Type.Duration,
+          org.apache.arrow.flatbuf.Type.Interval ->
+          setTimes(field);
+      default -> setNested(field, depth, all);
+    }
+  }
+
+  private void setTimes(Field field) {
+    if (field.typeType() == org.apache.arrow.flatbuf.Type.Time) {
+      Time of = (Time) field.type(new Time());
+      long unitNanos = unit(of.unit()).getDuration().toNanos();
+      boolean isLong = of.bitWidth() == Long.SIZE;
+      setTimes(
+          isLong ? 8 : 4,
+          (from, at) ->
+              TimeTexts.timeOfDay(isLong ? from.getLong(at) : from.getInt(at), unitNanos));
+    } else if (field.typeType() == org.apache.arrow.flatbuf.Type.Duration) {
+      var of = new org.apache.arrow.flatbuf.Duration();
+      field.type(of);
+      ChronoUnit unit = unit(of.unit());
+      setTimes(8, (from, at) -> TimeTexts.interval(0, 0, Duration.of(from.getLong(at), unit)));
+    } else {
+      switch (((Interval) field.type(new Interval())).unit()) {
+        case IntervalUnit.YEAR_MONTH ->
+            setTimes(4, (from, at) -> TimeTexts.interval(from.getInt(at), 0, Duration.ZERO));
+        case IntervalUnit.DAY_TIME ->
+            setTimes(
+                8,
+                (from, at) ->
+                    TimeTexts.interval(0, from.getInt(at), Duration.ofMillis(from.getInt(at + 4))));
+        default ->
+            setTimes(
+                16,
+                (from, at) ->
+                    TimeTexts.interval(
+                        from.getInt(at),
+                        from.getInt(at + 4),
+                        Duration.ofNanos(from.getLong(at + 8))));
+      }
+    }
+  }
+
+  private void setTimes(int size, TimeFormat format) {
+    set(Type.TEXT, Layout.TIMES, size);
+    timeFormat = format;
+  }
+
+  private static ChronoUnit unit(int unit) {
+    return switch (unit) {
+      case TimeUnit.SECOND -> ChronoUnit.SECONDS;
+      case TimeUnit.MILLISECOND -> ChronoUnit.MILLIS;
+      case TimeUnit.MICROSECOND -> ChronoUnit.MICROS;
+      default -> ChronoUnit.NANOS;
+    };
+  }
+
+  private void setNested(Field field, int depth, List<ArrowColumn> all) {
+    switch (field.typeType()) {
+      case org.apache.arrow.flatbuf.Type.List -> set(Type.TEXT, Layout.LISTS, 4);
+      case org.apache.arrow.flatbuf.Type.LargeList -> set(Type.TEXT, Layout.LISTS, 8);
+      case org.apache.arrow.flatbuf.Type.ListView -> set(Type.TEXT, Layout.LIST_VIEWS, 4);
+      case org.apache.arrow.flatbuf.Type.LargeListView -> set(Type.TEXT, Layout.LIST_VIEWS, 8);
+      case org.apache.arrow.flatbuf.Type.FixedSizeList ->
+          set(
+              Type.TEXT,
+              Layout.FIXED_LISTS,
+              ((FixedSizeList) field.type(new FixedSizeList())).listSize());
+      case org.apache.arrow.flatbuf.Type.Map -> set(Type.TEXT, Layout.MAPS, 4);
+      case org.apache.arrow.flatbuf.Type.Struct_ -> set(Type.TEXT, Layout.STRUCTS, 0);
       default ->
           throw TableException.invalid(
               "column '%s' is a %s of Arrow, which tables don't have",
               name, org.apache.arrow.flatbuf.Type.name(field.typeType()));
     }
+    for (int i = 0; i < field.childrenLength(); i++) {
+      children.add(new ArrowColumn(field.children(i), depth + 1, all));
+    }
+    TableException.checkFormat(
+        (layout == Layout.STRUCTS || children.size() == 1)
+            && (layout != Layout.MAPS || children.getFirst().children.size() == 2),
+        "the Arrow stream is damaged");
+    isNested = true;
+  }
+
+  List<ArrowColumn> children() {
+    return children;
+  }
+
+  /** Whether the values are read as TEXT that is JSON. */
+  boolean isJson() {
+    return isNested || wide != null;
+  }
+
+  TimeFormat timeFormat() {
+    return timeFormat;
   }
 
   private void set(Type as, Layout in, int size) {
@@ -159,7 +282,13 @@ final class ArrowColumn {
   }
 
   boolean takesNoBytes() {
-    return layout == Layout.NOTHING || (layout == Layout.FIXED_STRINGS && bytes == 0);
+    return switch (layout) {
+      case NOTHING -> true;
+      case FIXED_STRINGS, FIXED_LISTS -> bytes == 0;
+      case STRUCTS -> children.isEmpty();
+      case BITS, INTEGERS, FLOATS, STRINGS, LARGE_STRINGS, VIEWS, TIMES, LISTS, LIST_VIEWS, MAPS ->
+          false;
+    };
   }
 
   int codeBytes() {

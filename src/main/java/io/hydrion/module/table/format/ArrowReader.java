@@ -1,8 +1,10 @@
 package io.hydrion.module.table.format;
 
 import io.hydrion.memory.Budget;
+import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.TableException;
 import java.nio.ByteBuffer;
@@ -22,9 +24,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads streams and files of Apache Arrow's IPC format, as pandas, Polars and DuckDB write them:
- * flat columns, dictionaries, views, and compressed buffers.
+ * nested columns, dictionaries, views, and compressed buffers.
  */
-final class ArrowReader implements TableFile {
+final class ArrowReader extends TableFile implements TableFile.Split {
   static final String FILE_MAGIC = "ARROW1";
 
   private static final int CONTINUATION = -1;
@@ -32,8 +34,11 @@ final class ArrowReader implements TableFile {
 
   private final ByteSource source;
   private final Budget memory;
-  private final Runnable check;
   private final List<ArrowColumn> columns = new ArrayList<>();
+
+  /** The columns together with those nested in them. */
+  private final List<ArrowColumn> allColumns = new ArrayList<>();
+
   private final Map<Long, ColumnBuilder> dictionaries = new HashMap<>();
   private final Schema schema;
 
@@ -43,14 +48,17 @@ final class ArrowReader implements TableFile {
   private long position;
   private final long firstBatch;
 
-  ArrowReader(ByteSource source, Budget memory, Runnable check) {
+  ArrowReader(ByteSource source, Query query) {
+    super(query);
     this.source = source;
-    this.memory = memory;
-    this.check = check;
+    memory = query.budget();
     guarded(() -> readColumns(source.has(0, FILE_MAGIC) ? readFooter() : readHead()));
     firstBatch = position;
     Schema.Builder builder = Schema.builder();
-    columns.forEach(column -> builder.add(column.name(), column.type(), column.isNullable()));
+    List<String> names = columnNames(columns.stream().map(ArrowColumn::name).toList());
+    for (int i = 0; i < names.size(); i++) {
+      builder.add(names.get(i), columns.get(i).type(), columns.get(i).isNullable());
+    }
     schema = builder.build();
   }
 
@@ -88,11 +96,14 @@ final class ArrowReader implements TableFile {
 
   private void readColumns(org.apache.arrow.flatbuf.Schema head) {
     int n = head.fieldsLength();
-    if (head.endianness() != Endianness.Little || n < 1 || n > Schema.COLUMNS_MAX) {
+    TableException.checkFormat(
+        head.endianness() == Endianness.Little,
+        "the Arrow stream is big-endian, which is not supported");
+    if (n < 1 || n > Schema.COLUMNS_MAX) {
       throw TableException.format("an Arrow stream with %d columns", n);
     }
     for (int i = 0; i < n; i++) {
-      columns.add(new ArrowColumn(head.fields(i)));
+      columns.add(new ArrowColumn(head.fields(i), 1, allColumns));
     }
   }
 
@@ -131,8 +142,19 @@ final class ArrowReader implements TableFile {
   }
 
   @Override
-  public void read(Schema table, Consumer<Rows> to) {
-    try (RowAssembler rows = new RowAssembler(schema, table, memory, to)) {
+  public List<Split> splits(Schema table) {
+    return List.of(this);
+  }
+
+  @Override
+  public long bytes() {
+    return source.length();
+  }
+
+  @Override
+  public void read(Rows buffer, Consumer<Rows> to) {
+    try {
+      RowAssembler rows = new RowAssembler(this, schema, 0, RowGroup.ROWS, buffer, to);
       guarded(() -> readBatches(rows));
       rows.flush();
     } finally {
@@ -161,14 +183,14 @@ final class ArrowReader implements TableFile {
 
   /** Reads the next message; false at the end. */
   private boolean next(RowAssembler rows) {
-    check.run();
+    memory.check();
     Message message = readMessage();
     if (message == null) {
       return false;
     }
     Budget buffers = memory.child();
     long length = message.bodyLength();
-    ArrowBatch.Body body = new ArrowBatch.Body(source, skip(length), length, buffers, check);
+    ArrowBatch.Body body = new ArrowBatch.Body(source, skip(length), length, buffers);
     if (message.headerType() == MessageHeader.DictionaryBatch) {
       var batch = new DictionaryBatch();
       message.header(batch);
@@ -176,8 +198,9 @@ final class ArrowReader implements TableFile {
     } else if (message.headerType() == MessageHeader.RecordBatch) {
       var batch = new RecordBatch();
       message.header(batch);
-      ArrowBatch from = new ArrowBatch(batch, body);
-      rows.add(columns.stream().map(column -> values(from, column)).toList(), from.size());
+      ArrowBatch from = new ArrowBatch(batch, body, dictionaries);
+      rows.add(
+          columns.stream().map(column -> from.open(column, from.size())).toList(), from.size());
     } else {
       throw TableException.format("an Arrow message of kind %d", message.headerType());
     }
@@ -186,13 +209,13 @@ final class ArrowReader implements TableFile {
   }
 
   private void readDictionary(DictionaryBatch batch, ArrowBatch.Body body) {
-    for (ArrowColumn column : columns) {
+    for (ArrowColumn column : allColumns) {
       if (column.dictionary() == batch.id()) {
         ColumnBuilder old = dictionaries.get(batch.id());
         ColumnBuilder values =
             batch.isDelta() && old != null ? old : new ColumnBuilder(column.type(), memory);
-        ArrowBatch from = new ArrowBatch(batch.data(), body);
-        from.values(column).read(0, from.size(), values);
+        ArrowBatch from = new ArrowBatch(batch.data(), body, dictionaries);
+        from.values(column, from.size()).read(0, from.size(), values);
         if (old != null && !batch.isDelta()) {
           old.release();
         }
@@ -201,16 +224,5 @@ final class ArrowReader implements TableFile {
       }
     }
     throw TableException.format("an Arrow dictionary that no column has");
-  }
-
-  private RowAssembler.Values values(ArrowBatch from, ArrowColumn column) {
-    if (column.dictionary() == ArrowColumn.NO_DICTIONARY) {
-      return from.values(column);
-    }
-    ColumnBuilder dictionary = dictionaries.get(column.dictionary());
-    if (dictionary == null) {
-      throw TableException.format("an Arrow column without its dictionary");
-    }
-    return from.codes(column, dictionary.view());
   }
 }

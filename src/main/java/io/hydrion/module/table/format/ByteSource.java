@@ -2,10 +2,11 @@ package io.hydrion.module.table.format;
 
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.util.Bytes;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
-/** Random access to the bytes of a file. */
+/** Random access to the bytes of a file. Thread-safe. */
 public interface ByteSource {
   long length();
 
@@ -36,6 +37,36 @@ public interface ByteSource {
     return offset >= 0
         && offset + magic.length() <= length()
         && read(offset, magic.length()).equals(ByteBuffer.wrap(Bytes.of(magic)));
+  }
+
+  /** Copies a range that is known to lie within the file to a buffer's position. */
+  default void copy(long offset, int length, ByteBuffer to) {
+    to.put(readInside(offset, length));
+  }
+
+  /** Returns a stream of the bytes from an offset on. */
+  default InputStream stream(long offset) {
+    return new InputStream() {
+      private long position = offset;
+
+      @Override
+      public int read() {
+        return available() == 0 ? -1 : readInside(position++, 1).get() & 0xff;
+      }
+
+      @Override
+      public int read(byte[] to, int at, int length) {
+        int n = Math.min(length, available());
+        copy(position, n, ByteBuffer.wrap(to, at, n));
+        position += n;
+        return n == 0 && length > 0 ? -1 : n;
+      }
+
+      @Override
+      public int available() {
+        return (int) Math.min(Integer.MAX_VALUE, length() - position);
+      }
+    };
   }
 
   static ByteSource of(byte[] bytes) {

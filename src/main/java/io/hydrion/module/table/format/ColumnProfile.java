@@ -29,7 +29,8 @@ final class ColumnProfile {
   private static final Set<String> NOT_FINITE =
       Set.of("nan", "inf", "+inf", "-inf", "infinity", "-infinity");
 
-  private static final int LENGTH_MAX = 100;
+  /** A longer value is a text. */
+  static final int LENGTH_MAX = 100;
 
   private final boolean infersNulls;
   private final boolean isPatternGiven;
@@ -59,7 +60,7 @@ final class ColumnProfile {
 
   /** Returns the NULL marker, such as "NA", that a CSV value equals, or null if it is not one. */
   static byte @Nullable [] nullMarker(CsvScanner.Value value) {
-    if (value.length() > 0 && value.length() <= 4 && !isDigit(value.bytes()[value.start()])) {
+    if (mayBeNullMarker(value.bytes(), value.start(), value.start() + value.length())) {
       for (byte[] marker : NULL_MARKERS) {
         if (value.is(marker)) {
           return marker;
@@ -69,10 +70,19 @@ final class ColumnProfile {
     return null;
   }
 
+  /** A quick test that is true for each of the {@link #NULL_MARKERS}. */
+  static boolean mayBeNullMarker(byte[] text, int start, int end) {
+    if (end - start < 1 || end - start > 4) {
+      return false;
+    }
+    byte b = text[start];
+    return end - start == 1 ? b == '-' || b == '?' : b == 'N' || b == 'n' || b == '#' || b == '\\';
+  }
+
   void add(CsvScanner.Value field) {
     isUtf8 = isUtf8 && Utf8.isValid(field.bytes(), field.start(), field.length());
     CsvScanner.Value value = field.strip();
-    if (value.length() == 0 || !(isBool || isInteger || isDouble || isDecimal || isDate)) {
+    if (value.length() == 0 || !mayBeTyped()) {
       return;
     }
     byte[] marker = infersNulls ? nullMarker(value) : null;
@@ -93,6 +103,33 @@ final class ColumnProfile {
       }
       hasValue = hasValue || !isNotFinite(value); // "Nan" may be a person's name, not a number
     }
+  }
+
+  /** Adds the values of a profile with the same settings. */
+  void add(ColumnProfile other) {
+    if (isDate) {
+      List<DatePattern> left = patterns.stream().filter(other.patterns::contains).toList();
+      isDate = other.isDate && !left.isEmpty();
+      patterns = left.isEmpty() ? patterns : left;
+    }
+    hasValue |= other.hasValue;
+    isUtf8 &= other.isUtf8;
+    isBool &= other.isBool;
+    isInteger &= other.isInteger;
+    isDouble &= other.isDouble;
+    wholeDigits = Math.max(wholeDigits, other.wholeDigits);
+    scale = Math.max(scale, other.scale);
+    isDecimal &= other.isDecimal && wholeDigits + scale <= Type.MAX_PRECISION;
+    hasTime |= other.hasTime;
+    hasZone |= other.hasZone;
+    if (other.nullMarker != null) {
+      add(CsvScanner.Value.of(other.nullMarker));
+    }
+  }
+
+  /** Records that a value is no number, whatever it looks like. */
+  void excludeNumbers() {
+    isInteger = isDouble = isDecimal = false;
   }
 
   private void addDate(CsvScanner.Value value) {
@@ -173,7 +210,15 @@ final class ColumnProfile {
 
   /** Returns whether the column has values, and they are all numbers, all dates or all booleans. */
   boolean isTyped() {
-    return hasValue && (isDate || isBool || isInteger || isDouble || isDecimal);
+    return hasValue && mayBeTyped();
+  }
+
+  boolean mayBeTyped() {
+    return isDate || isBool || mayBeNumbers();
+  }
+
+  boolean mayBeNumbers() {
+    return isInteger || isDouble || isDecimal;
   }
 
   /** Returns whether the column has no values other than NULL, NaN or infinity. */

@@ -20,7 +20,9 @@ enum Compression {
   ZSTD,
   BROTLI,
   LZ4_FRAME,
-  LZ4_RAW;
+  LZ4_RAW,
+  /** Parquet's old codec LZ4: raw blocks with Hadoop's lengths or, from some writers, without. */
+  LZ4_HADOOP;
 
   static final int BYTES_MAX = 1 << 30;
 
@@ -48,14 +50,12 @@ enum Compression {
     Budget passing = memory.child();
     byte[] bytes;
     try {
-      byte[] from = passing.allocate(block.remaining());
-      block.get(block.position(), from);
-      bytes = decode(from, (int) size, passing, check);
+      bytes = decode(block, (int) size, passing, check);
     } catch (IOException e) {
       throw TableException.format(
           "a block of %s is damaged, or does not have the %d bytes that it announces", this, size);
     } catch (LinkageError e) {
-      String library = this == LZ4_FRAME || this == LZ4_RAW ? "LZ4" : name();
+      String library = name().startsWith("LZ4") ? "LZ4" : name();
       throw TableException.invalid(
           "%s", OptionalDependency.valueOf(library).explain("this file", e));
     } finally {
@@ -65,20 +65,24 @@ enum Compression {
     return bytes;
   }
 
-  private byte[] decode(byte[] from, int size, Budget memory, Runnable check) throws IOException {
+  private byte[] decode(ByteBuffer block, int size, Budget memory, Runnable check)
+      throws IOException {
     Codec.Output to = new Codec.Output(size, memory, check);
     try {
       switch (this) {
         case SNAPPY -> {
-          return SnappyBlocks.decode(from, size, memory);
+          return SnappyBlocks.decode(block, size, memory);
         }
         case LZ4_RAW -> {
-          return Lz4Blocks.decode(from, size, memory);
+          return Lz4Blocks.decode(copy(block, memory), size, memory);
         }
-        case GZIP -> to.copy(new GZIPInputStream(new ByteArrayInputStream(from)));
-        case ZSTD -> Codec.ZSTD.decode(from, to, Packer.CPU);
-        case BROTLI -> Codec.BROTLI.decode(from, to, Packer.CPU);
-        case LZ4_FRAME -> Codec.LZ4.decode(from, to, Packer.CPU);
+        case LZ4_HADOOP -> {
+          return Lz4Blocks.decodeHadoop(copy(block, memory), size, memory);
+        }
+        case GZIP -> to.copy(new GZIPInputStream(new ByteArrayInputStream(copy(block, memory))));
+        case ZSTD -> Codec.ZSTD.decode(copy(block, memory), to, Packer.CPU);
+        case BROTLI -> Codec.BROTLI.decode(copy(block, memory), to, Packer.CPU);
+        case LZ4_FRAME -> Codec.LZ4.decode(copy(block, memory), to, Packer.CPU);
       }
     } catch (NoMemoryException e) {
       require(!to.hasOverflowed()); // exceeding the declared size means corruption, not OOM
@@ -86,6 +90,12 @@ enum Compression {
     }
     byte[] bytes = to.toBytes();
     require(bytes.length == size);
+    return bytes;
+  }
+
+  private static byte[] copy(ByteBuffer block, Budget memory) {
+    byte[] bytes = memory.allocate(block.remaining());
+    block.get(block.position(), bytes);
     return bytes;
   }
 
@@ -98,26 +108,56 @@ enum Compression {
   // Each decoder has its own class, so that its library is loaded only when that codec is used.
 
   private static final class SnappyBlocks {
-    static byte[] decode(byte[] from, int size, Budget memory) throws IOException {
+    static byte[] decode(ByteBuffer block, int size, Budget memory) throws IOException {
+      int start = block.arrayOffset() + block.position();
+      int length = block.remaining();
       // Check the length first: Snappy's native code writes as many bytes as the block declares,
       // regardless of the array's size.
-      require(size <= SNAPPY_RATIO_MAX * from.length && Snappy.uncompressedLength(from) == size);
+      require(
+          size <= SNAPPY_RATIO_MAX * length
+              && Snappy.uncompressedLength(block.array(), start, length) == size);
       byte[] to = memory.allocate(size);
-      require(Snappy.uncompress(from, 0, from.length, to, 0) == size);
+      require(Snappy.uncompress(block.array(), start, length, to, 0) == size);
       return to;
     }
   }
 
   private static final class Lz4Blocks {
+    static byte[] decodeHadoop(byte[] from, int size, Budget memory) throws IOException {
+      // Each block follows its decompressed and its compressed length.
+      ByteBuffer lengths = ByteBuffer.wrap(from);
+      long total = 0;
+      long end = 0;
+      for (; end + 8 <= from.length; end += 8 + (lengths.getInt((int) end + 4) & 0xffff_ffffL)) {
+        total += lengths.getInt((int) end);
+      }
+      if (end != from.length || total != size) {
+        return decode(from, size, memory);
+      }
+      require(size <= LZ4_RATIO_MAX * from.length);
+      byte[] to = memory.allocate(size);
+      for (int at = 0, done = 0; at < from.length; at += 8 + lengths.getInt(at + 4)) {
+        decode(from, at + 8, lengths.getInt(at + 4), to, done, lengths.getInt(at));
+        done += lengths.getInt(at);
+      }
+      return to;
+    }
+
     static byte[] decode(byte[] from, int size, Budget memory) throws IOException {
       require(size <= LZ4_RATIO_MAX * from.length);
       byte[] to = memory.allocate(size);
+      decode(from, 0, from.length, to, 0, size);
+      return to;
+    }
+
+    private static void decode(byte[] from, int start, int length, byte[] to, int at, int size)
+        throws IOException {
       try {
-        require(LZ4Factory.safeInstance().safeDecompressor().decompress(from, to) == size);
-      } catch (LZ4Exception | IndexOutOfBoundsException e) {
+        var decompressor = LZ4Factory.safeInstance().safeDecompressor();
+        require(decompressor.decompress(from, start, length, to, at, size) == size);
+      } catch (LZ4Exception | IndexOutOfBoundsException | IllegalArgumentException e) {
         throw new IOException(e);
       }
-      return to;
     }
   }
 }

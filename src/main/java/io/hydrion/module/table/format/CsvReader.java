@@ -1,489 +1,405 @@
 package io.hydrion.module.table.format;
 
 import io.hydrion.memory.Budget;
+import io.hydrion.memory.Heap;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.DatePattern;
-import io.hydrion.module.table.data.ParsedTime;
-import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
-import io.hydrion.module.table.data.Utf8;
-import io.hydrion.module.table.data.ValueText;
+import io.hydrion.module.table.format.CsvRecords.Chunk;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.text.Printable;
-import java.nio.charset.StandardCharsets;
-import java.time.ZoneOffset;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.IdentityHashMap;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads CSV, inferring any settings that the options do not specify. Column types are inferred from
- * all rows rather than a sample.
+ * Reads CSV, inferring any settings that the options do not specify. The types of a new table are
+ * inferred from all rows rather than a sample.
  */
-final class CsvReader implements TableFile {
-  private static final String YEAR = "(19|20)\\d\\d";
-
-  /**
-   * The candidate delimiters, in order of preference. The comma is last, because it also occurs in
-   * numbers and text.
-   */
-  private static final String DELIMITERS = "\t;|,";
-
-  private static final int SAMPLE_RECORDS = 100;
-
-  /**
-   * The number of input bytes after which a batch of rows is ended early, which bounds memory when
-   * records are long.
-   */
-  private static final int BATCH_BYTES = 16 << 20;
+final class CsvReader extends TableFile {
+  /** For an existing table, this many rows are looked at first to tell how values are written. */
+  private static final int SAMPLE_ROWS = 1000;
 
   private final ByteSource source;
   private final LoadOptions options;
-  private final Budget memory;
-  private final Runnable check;
-  private final List<byte[]> nulls;
+  private final CsvOptions csv;
   private final List<DatePattern> patterns;
-  private final int quote;
-  private final int delimiter;
+  private final CsvLayout layout;
+  private @Nullable Analysis analysis;
+  private @Nullable Schema inferred;
 
-  /** The column names that apply if the first CSV record is a header. */
-  private final List<String> names;
+  /** The column for each field of a record, in the table of the last {@link #splits}. */
+  private List<@Nullable Column> targets = List.of();
 
-  private @Nullable Inferred inferred;
-
-  /** The target columns of the most recent read of the file. */
-  private List<Target> targets = List.of();
+  private DecimalMark mark = DecimalMark.POINT;
+  private List<String> notes = List.of();
 
   /**
-   * The result of the inference pass over the whole file: whether it has a header, and each
-   * column's possible types.
+   * What a pass over the rows has found.
+   *
+   * @param given the names in the header, which are all empty if there is none
+   * @param names the same as names of columns
    */
-  private record Inferred(boolean hasHeader, List<ColumnProfile> columns) {}
+  private record Analysis(
+      boolean hasHeader,
+      List<String> given,
+      List<String> names,
+      CsvRecords records,
+      List<FieldProfile> fields) {}
 
-  CsvReader(ByteSource source, LoadOptions options, Budget memory, Runnable check) {
+  CsvReader(ByteSource source, LoadOptions options, Query query) {
+    super(query);
     this.source = source;
     this.options = options;
-    this.memory = memory;
-    this.check = check;
-    TableException.checkFormat(
-        !source.has(0, "\377\376") && !source.has(0, "\376\377"),
-        "the file is UTF-16: convert it to UTF-8");
-    TableException.checkFormat(
-        Stream.of("\37\213", "\50\265\57\375", "PK\3\4").noneMatch(magic -> source.has(0, magic)),
-        "the file is compressed or an archive: unpack it");
-    nulls = options.nulls().stream().map(Bytes::utf8).toList();
-    patterns =
-        options.dateFormat() == null
-            ? DatePattern.COMMON
-            : List.of(new DatePattern(options.dateFormat()), DatePattern.ISO);
-    quote = options.quote() == null ? '"' : character(options.quote(), "NONE", CsvScanner.NONE);
-    delimiter =
-        options.delimiter() == null
-            ? inferDelimiter()
-            : character(options.delimiter(), "TAB", '\t');
-    if (delimiter == quote) {
-      throw TableException.invalid("the delimiter and the quote are the same");
-    }
-    try (CsvScanner in = scan(delimiter)) {
-      names = names(in);
-      // Without a header, the first record may omit trailing fields, so sample more records to find
-      // the column count.
-      for (int i = 1;
-          Boolean.FALSE.equals(options.hasHeader()) && i < SAMPLE_RECORDS && in.next(true);
-          i++) {
-        while (names.size() < in.size()) {
-          names.add(numbered(names.size()));
-        }
-      }
-    }
-    if (names.size() == 1 && options.delimiter() == null) {
-      refuseTitle();
-    }
-  }
-
-  private static int character(String option, String word, int meaning) {
-    if (option.equalsIgnoreCase(word)) {
-      return meaning;
-    } else if (!option.matches("[\\p{ASCII}&&[^\r\n]]")) {
-      throw TableException.invalid("one ASCII character or %s is expected", word);
-    }
-    return option.charAt(0);
-  }
-
-  private CsvScanner scan(int by) {
-    return new CsvScanner(source, by, quote, options.skippedLines(), memory, check);
-  }
-
-  /**
-   * Rejects a file whose first line has one field while later lines have several. That line could
-   * be either a title or the header of a single column.
-   */
-  private void refuseTitle() {
-    for (int candidate : DELIMITERS.chars().toArray()) {
-      TableException.checkFormat(
-          !isRegular(candidate, 1),
-          "the first line has one field, and the others more: skip it, or give the delimiter");
-    }
-  }
-
-  /**
-   * Returns whether a delimiter splits all sampled records, after the first {@code skipped}, into
-   * the same number of fields (more than one).
-   */
-  private boolean isRegular(int candidate, int skipped) {
-    try (CsvScanner in = scan(candidate)) {
-      int width = skipped == 0 ? in.size() : 0;
-      for (int i = 1; i < SAMPLE_RECORDS && in.next(true); i++) {
-        if (i > skipped && in.size() != width) {
-          return false;
-        }
-        width = in.size();
-      }
-      return width > 1;
-    } catch (TableException e) {
-      if (e.reason() != TableException.Reason.FORMAT) {
-        throw e;
-      }
-      return false;
-    }
-  }
-
-  /**
-   * Infers the delimiter: the first candidate that gives all sampled records the same field count,
-   * or else the one that gives the first record the most fields.
-   */
-  private int inferDelimiter() {
-    int best = ',';
-    int widthMax = 1;
-    for (int candidate : DELIMITERS.chars().toArray()) {
-      try (CsvScanner in = scan(candidate)) {
-        int width = in.size();
-        if (width > widthMax) {
-          best = candidate;
-          widthMax = width;
-        }
-        if (isRegular(candidate, 0)) {
-          return candidate;
-        }
-      } catch (TableException e) {
-        if (e.reason() != TableException.Reason.FORMAT) {
-          throw e;
-        }
-      }
-    }
-    return best;
-  }
-
-  /** Converts a record's fields into column names, making empty and duplicate names unique. */
-  private static List<String> names(CsvScanner in) {
-    Set<String> taken = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
-    List<String> names = new ArrayList<>();
-    for (int i = 0; i < in.size(); i++) {
-      CsvScanner.Value value = in.value(i);
-      int length = Math.min(value.length(), 4 * (Schema.NAME_MAX + 1));
-      String text =
-          Utf8.isValid(value.bytes(), value.start(), value.length())
-              ? new String(value.bytes(), value.start(), length, StandardCharsets.UTF_8)
-              : Bytes.string(value.bytes(), value.start(), length);
-      String base = text.isBlank() ? numbered(i) : text.strip();
-      String name = base;
-      for (int n = 2; !taken.add(name); n++) {
-        name = base + "_" + n;
-      }
-      names.add(name);
-    }
-    return names;
-  }
-
-  private static String numbered(int column) {
-    return "column" + (column + 1);
-  }
-
-  /** Goes to the next record, which may leave out fields at its end. */
-  private boolean next(CsvScanner in) {
-    boolean isThere = in.next(names.size() > 1);
-    if (isThere && in.size() > names.size()) {
-      throw TableException.format(
-          "line %d, column %d: the first line has %d fields, and this one %d",
-          in.line(0), names.size() + 1, names.size(), in.size());
-    }
-    return isThere;
-  }
-
-  private boolean isNull(CsvScanner.Value value) {
-    if (value.isQuoted()) {
-      return false;
-    }
-    for (int i = 0; i < nulls.size(); i++) {
-      if (value.is(nulls.get(i))) {
-        return true;
-      }
-    }
-    return value.length() == 0;
+    csv = options.csv();
+    patterns = csv.datePatterns();
+    layout = new CsvLayout(source, options, query.budget());
   }
 
   // ---- inference
 
-  private Inferred inferred() {
-    if (inferred != null) {
-      return inferred;
-    }
-    List<ColumnProfile> columns = Stream.generate(this::profile).limit(names.size()).toList();
-    try (CsvScanner first = scan(delimiter);
-        CsvScanner in = scan(delimiter)) {
-      while (next(in)) {
-        add(in, columns);
-      }
-      boolean hasHeader =
-          options.hasHeader() == null ? isHeader(first, columns) : options.hasHeader();
-      if (!hasHeader) {
-        add(first, columns);
-      }
-      inferred = new Inferred(hasHeader, columns);
-      return inferred;
-    }
-  }
-
-  private ColumnProfile profile() {
-    return new ColumnProfile(nulls.isEmpty(), patterns, options.dateFormat() != null);
-  }
-
-  private void add(CsvScanner in, List<ColumnProfile> columns) {
-    for (int i = 0; i < columns.size(); i++) {
-      CsvScanner.Value value = in.value(i);
-      if (!isNull(value)) {
-        columns.get(i).add(value);
-      }
-    }
-  }
-
   /**
-   * Guesses whether the first record is a header. It is if it has text above a numeric or date
-   * column, contains no numbers or dates, or names columns by year.
+   * Analyzes the file, once.
+   *
+   * @param table null for a new table
    */
-  private boolean isHeader(CsvScanner first, List<ColumnProfile> below) {
-    List<ColumnProfile> own = Stream.generate(this::profile).limit(names.size()).toList();
-    add(first, own);
-    boolean hasValue = false;
-    boolean hasOnlyYears = true;
-    for (int i = 0; i < own.size(); i++) {
-      if (!own.get(i).isEmpty()) {
-        boolean isWord = !own.get(i).isTyped() && !names.get(i).matches("[-+.\\d]+");
-        if (isWord && below.get(i).isTyped()) {
-          return true;
+  private Analysis analyze(@Nullable Schema table) {
+    if (analysis != null) {
+      return analysis;
+    }
+    boolean hasHeader = layout.hasHeader(table);
+    int fields = layout.fields();
+    if (table != null && csv.flags().contains(CsvOptions.Flag.PAD)) {
+      fields = Math.max(fields, table.columns().size());
+    }
+    List<String> given = hasHeader ? layout.header() : Collections.nCopies(fields, "");
+    CsvRecords records =
+        new CsvRecords(
+            source,
+            layout.dialect,
+            hasHeader ? layout.afterFirst() : layout.start(),
+            given.size(),
+            csv.isStrict(),
+            query.budget());
+    List<FieldProfile> profiles = newProfiles(given.size());
+    Analysis found = new Analysis(hasHeader, given, columnNames(given), records, profiles);
+    List<Chunk> chunks = records.chunks();
+    if (table != null && !chunks.isEmpty()) {
+      profile(records, chunks.getFirst(), SAMPLE_ROWS, profiles);
+    }
+    if (table == null || !isNotationKnown(found, targets(found, table))) {
+      profileAll(records, profiles);
+    }
+    analysis = found;
+    return found;
+  }
+
+  private List<FieldProfile> newProfiles(int fields) {
+    return Stream.generate(() -> new FieldProfile(csv, patterns)).limit(fields).toList();
+  }
+
+  /** Adds all rows to the profiles. Rows that they have seen already change nothing. */
+  private void profileAll(CsvRecords records, List<FieldProfile> profiles) {
+    List<Chunk> chunks = records.chunks();
+    Map<Integer, List<FieldProfile>> waiting = new HashMap<>();
+    int[] next = {0};
+    forEach(
+        chunks.size(),
+        i -> {
+          List<FieldProfile> own = newProfiles(profiles.size());
+          profile(records, chunks.get(i), RowGroup.ROWS, own);
+          // Merge in the order of the file, so that the first example of each kind is kept.
+          synchronized (waiting) {
+            waiting.put(i, own);
+            for (List<FieldProfile> due; (due = waiting.remove(next[0])) != null; next[0]++) {
+              for (int field = 0; field < due.size(); field++) {
+                profiles.get(field).add(due.get(field));
+              }
+            }
+          }
+        });
+  }
+
+  private void profile(CsvRecords records, Chunk chunk, int rowsMax, List<FieldProfile> profiles) {
+    FieldProfile[] to = profiles.toArray(FieldProfile[]::new);
+    try (CsvScanner in = records.scan(chunk, query.budget())) {
+      for (int row = 0; row < rowsMax && records.next(in); row++) {
+        for (int field = 0; field < Math.min(to.length, in.size()); field++) {
+          to[field].add(in, field);
         }
-        hasValue |= !isWord;
-        hasOnlyYears &= isWord || names.get(i).matches(YEAR);
       }
     }
-    return !hasValue || (hasOnlyYears && namesYears());
   }
 
-  /**
-   * Returns whether two adjacent fields of the first record are consecutive years, while the values
-   * below them are not years.
-   */
-  private boolean namesYears() {
-    try (CsvScanner second = scan(delimiter)) {
-      return next(second)
-          && IntStream.range(1, names.size())
-              .anyMatch(
-                  i ->
-                      namesYear(i - 1, second)
-                          && namesYear(i, second)
-                          && Math.abs(
-                                  Integer.parseInt(names.get(i))
-                                      - Integer.parseInt(names.get(i - 1)))
-                              == 1);
+  /** Whether the rows so far tell the decimal mark and the date formats for a table. */
+  private boolean isNotationKnown(Analysis found, List<@Nullable Column> columns) {
+    List<FieldProfile> numbers = fields(found, columns, Type::isNumber);
+    return (csv.decimalMark() != null
+            || csv.isStrict()
+            || numbers.isEmpty()
+            || numbers.stream().anyMatch(field -> field.decimalMark() != null))
+        && fields(found, columns, Type::isTime).stream()
+            .allMatch(field -> field.datePatterns().size() == 1);
+  }
+
+  private static List<FieldProfile> fields(
+      Analysis found, List<@Nullable Column> columns, Predicate<Type> kind) {
+    return IntStream.range(0, columns.size())
+        .filter(i -> columns.get(i) instanceof Column column && kind.test(column.type()))
+        .mapToObj(found.fields::get)
+        .toList();
+  }
+
+  /** Returns the decimal mark that the options give, or that most columns of numbers have. */
+  private DecimalMark decimalMark(List<FieldProfile> numbers) {
+    if (csv.decimalMark() != null || csv.isStrict()) {
+      return DecimalMark.of(Objects.requireNonNullElse(csv.decimalMark(), "."));
     }
+    List<@Nullable DecimalMark> votes =
+        numbers.stream().<@Nullable DecimalMark>map(FieldProfile::decimalMark).toList();
+    int points = Collections.frequency(votes, DecimalMark.POINT);
+    int commas = Collections.frequency(votes, DecimalMark.COMMA);
+    // Semicolons are the delimiter where the comma is the decimal mark, so a point is no safe
+    // guess.
+    if (points == 0 ? commas == 0 && layout.dialect.delimiter() == ';' : commas > 0) {
+      for (FieldProfile field : numbers) {
+        FieldProfile.Example number = field.ambiguousNumber();
+        if (number != null) {
+          throw TableException.value(
+              "%s may have a decimal mark or a thousands separator: give %s or %s",
+              number, options.spell("DECIMAL", "."), options.spell("DECIMAL", ","));
+        }
+      }
+    }
+    return commas > points ? DecimalMark.COMMA : DecimalMark.POINT;
   }
 
-  private boolean namesYear(int column, CsvScanner second) {
-    CsvScanner.Value below = second.value(column).strip();
-    return names.get(column).matches(YEAR)
-        && !(below.length() == 4 && below.text().matches("[12]\\d+"));
+  /** Returns the fields that hold numbers, by their values or by the option TYPE. */
+  private List<FieldProfile> numberFields(Analysis found) {
+    Map<String, Type> chosen = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+    chosen.putAll(options.types());
+    return IntStream.range(0, found.names.size())
+        .filter(
+            i ->
+                chosen.get(found.names.get(i)) instanceof Type type
+                    ? type.isNumber()
+                    : found.fields.get(i).hasNumbers())
+        .mapToObj(found.fields::get)
+        .toList();
   }
 
   @Override
   public Schema schema() {
-    Inferred found = inferred();
-    if (options.format() == null && found.hasHeader && names.size() == 1) {
-      try (CsvScanner in = scan(delimiter)) {
-        TableException.checkFormat(
-            in.next(false), "the data are one word: pass the content of a file, not its name");
+    if (inferred != null) {
+      return inferred;
+    }
+    Analysis found = analyze(null);
+    int fields = found.names.size();
+    TableException.checkFormat(
+        options.format() != null || fields > 1 || !found.records.chunks().isEmpty(),
+        "the data are one word: pass the content of a file, not its name");
+    mark = decimalMark(numberFields(found));
+    Schema.Builder schema = Schema.builder();
+    for (int i = 0; i < fields; i++) {
+      // A delimiter at the end of each line, or a spreadsheet's margin, makes no column.
+      boolean isMargin =
+          found.given.get(i).isEmpty()
+              && found.fields.get(i).isBlank()
+              && (found.hasHeader || i == fields - 1)
+              && fields > 1
+              && !csv.isStrict();
+      if (!isMargin) {
+        schema.nullable(found.names.get(i), found.fields.get(i).type(mark));
       }
     }
-    Schema.Builder schema = Schema.builder();
-    for (int i = 0; i < names.size(); i++) {
-      schema.nullable(found.hasHeader ? names.get(i) : numbered(i), found.columns.get(i).type());
-    }
-    return schema.build();
+    inferred = schema.build();
+    return inferred;
   }
 
   // ---- rows
 
-  private boolean hasHeader(Schema schema) {
-    if (options.hasHeader() != null) {
-      return options.hasHeader();
-    }
-    // The first record is a header if it names a table column. Ignore generated names: they come
-    // from empty fields, which data rows can have too.
-    for (int i = 0; inferred == null && i < names.size(); i++) {
-      String name = names.get(i);
-      if (!name.equals(numbered(i))
-          && schema.columns().stream().anyMatch(column -> column.name().equalsIgnoreCase(name))) {
-        return true;
+  /** Returns the table's column for each field, or null for a field that must be blank. */
+  private static List<@Nullable Column> targets(Analysis found, Schema table) {
+    List<@Nullable Column> columns = new ArrayList<>();
+    int fields = found.names.size();
+    if (!found.hasHeader) {
+      columns.addAll(table.columns());
+      if (fields == columns.size() + 1 && found.fields.getLast().isBlank()) {
+        columns.add(null);
+      } else if (fields != columns.size()) {
+        throw TableException.format(
+            "the file has no header and %d columns, but the table has %d", fields, columns.size());
       }
+      return columns;
     }
-    return inferred().hasHeader;
+    for (int i = 0; i < fields; i++) {
+      String name = found.names.get(i);
+      boolean isMargin =
+          found.given.get(i).isEmpty()
+              && table.columns().stream().noneMatch(column -> column.name().equalsIgnoreCase(name));
+      columns.add(isMargin ? null : table.column(name));
+    }
+    return columns;
   }
 
   @Override
-  public void read(Schema schema, Consumer<Rows> to) {
-    boolean hasHeader = hasHeader(schema);
-    if (!hasHeader && names.size() != schema.columns().size()) {
-      throw TableException.format(
-          "the file has no header and %d columns, but the table has %d",
-          names.size(), schema.columns().size());
-    }
-    Budget held = memory.child();
-    Rows rows = new Rows(schema, held);
-    targets = new ArrayList<>();
-    for (int i = 0; i < names.size(); i++) {
-      int column = hasHeader ? schema.indexOf(names.get(i)) : i;
-      targets.add(new Target(i, schema.columns().get(column), rows.column(column)));
-    }
-    int[] missing = hasHeader ? RowAssembler.missing(schema, names) : new int[0];
-    try (CsvScanner in = scan(delimiter)) {
-      long batchStart = 0;
-      for (boolean isThere = !hasHeader || next(in); isThere; ) {
-        for (Target target : targets) {
-          target.read(in);
-        }
-        for (int column : missing) {
-          rows.column(column).appendNull();
-        }
-        // Charge work for every column, even if the CSV line has fewer fields.
-        memory.spend(schema.columns().size());
-        isThere = next(in);
-        if (!isThere || rows.size() == RowGroup.ROWS || in.offset() - batchStart > BATCH_BYTES) {
-          to.accept(rows);
-          rows.clear();
-          batchStart = in.offset();
-        }
-      }
-    } finally {
-      held.releaseAll();
-    }
+  public List<Split> splits(Schema table) {
+    Analysis found = analyze(table);
+    targets = targets(found, table);
+    List<FieldProfile> numbers =
+        inferred == null ? fields(found, targets, Type::isNumber) : numberFields(found);
+    mark = decimalMark(numbers);
+    notes = new ArrayList<>(layout.notes());
+    notes.addAll(found.records.notes(options, query.budget()));
+    notes.addAll(
+        new CsvNotes(options, layout, found.hasHeader, mark, inferred != null)
+            .of(targets, found.fields));
+    int[] missing =
+        RowAssembler.missing(
+            table, targets.stream().filter(Objects::nonNull).map(Column::name).toList());
+    return found.records.chunks().stream()
+        .<Split>map(chunk -> new ChunkReader(found, chunk, missing))
+        .toList();
   }
 
   @Override
-  public @Nullable String note(String nullOption) {
-    for (byte[] marker : ColumnProfile.NULL_MARKERS) {
-      List<Target> seen =
-          targets.stream().filter(target -> target.markers.contains(marker)).toList();
-      List<String> texts =
-          seen.stream().filter(Target::isText).map(target -> target.column.name()).toList();
-      if (!texts.isEmpty() && texts.size() < seen.size()) {
-        String word = Bytes.string(marker, 0, marker.length);
-        return "'%s' is NULL in the other columns, but stays a text in %s; the option %s %s makes it NULL in all"
-            .formatted(word, Printable.abbreviate(String.join(", ", texts), 200), nullOption, word);
-      }
-    }
-    return null;
+  public List<String> notes() {
+    return notes;
   }
 
-  /** Parses the values of one CSV field into its table column. */
-  private final class Target {
-    private final int field;
-    private final Column column;
-    private final ColumnBuilder to;
+  /** The excerpt has the file's header, and options that leave nothing to a different guess. */
+  @Override
+  public @Nullable Excerpt excerpt(int from, int to) {
+    Analysis found = Objects.requireNonNull(analysis);
+    if (!found.hasHeader && found.names.size() == 1) {
+      return null; // empty lines at its start would be skipped, although they are NULLs
+    }
+    List<Chunk> chunks = found.records.chunks();
+    long start = chunks.get(from).start().offset();
+    int length = Math.toIntExact(chunks.get(to - 1).end() - start);
+    long header = layout.start().offset();
+    int headerLength = found.hasHeader ? (int) (layout.afterFirst().offset() - header) : 0;
+    // A line to skip keeps the first row from being taken for the magic bytes of some format.
+    byte[] title = Bytes.of("excerpt\n");
+    ByteBuffer file = ByteBuffer.wrap(Heap.newBytes(title.length + headerLength + length));
+    source.copy(header, headerLength, file.put(title));
+    source.copy(start, length, file);
+    Set<CsvOptions.Flag> flags = new TreeSet<>(csv.flags());
+    if (layout.dialect.trims()) {
+      flags.add(CsvOptions.Flag.TRIM);
+    }
+    List<String> words = new ArrayList<>(List.of("FORMAT", "CSV"));
+    words.addAll(
+        new CsvOptions(
+                Character.toString(layout.dialect.delimiter()),
+                csv.quote(),
+                found.hasHeader,
+                1L,
+                csv.nulls(),
+                csv.dateFormat(),
+                mark.toString(),
+                flags)
+            .arguments());
+    return new Excerpt(file.array(), words);
+  }
 
-    /** The {@link ColumnProfile#NULL_MARKERS} seen in this CSV column so far. */
-    private final Set<byte[]> markers = Collections.newSetFromMap(new IdentityHashMap<>());
+  /** Parses a chunk into one row group. */
+  private final class ChunkReader implements Split {
+    private final Analysis found;
+    private final Chunk chunk;
+    private final int[] missing;
+    private final List<@Nullable Column> columns = targets;
 
-    private @Nullable DatePattern pattern;
-
-    Target(int field, Column column, ColumnBuilder to) {
-      this.field = field;
-      this.column = column;
-      this.to = to;
+    ChunkReader(Analysis found, Chunk chunk, int[] missing) {
+      this.found = found;
+      this.chunk = chunk;
+      this.missing = missing;
     }
 
-    void read(CsvScanner in) {
-      try {
-        append(in.value(field));
-      } catch (TableException e) {
-        if (e.reason() != TableException.Reason.VALUE) {
-          throw e;
+    @Override
+    public long bytes() {
+      return chunk.end() - chunk.start().offset();
+    }
+
+    @Override
+    public void read(Rows rows, Consumer<Rows> to) {
+      @Nullable FieldParser[] parsers = parsers(rows);
+      Budget memory = query.budget().child();
+      try (CsvScanner in = found.records.scan(chunk, memory)) {
+        while (found.records.next(in)) {
+          if (in.size() != parsers.length) {
+            checkSize(in);
+          }
+          for (int field = 0; field < parsers.length; field++) {
+            FieldParser parser = parsers[field];
+            if (parser != null) {
+              parser.append(in, field);
+            } else if (field < in.size() && !in.isBlank(field)) {
+              throw TableException.format(
+                  "line %d, column %d: the table has no column for this value",
+                  in.line(field), field + 1);
+            }
+          }
+          for (int column : missing) {
+            rows.column(column).appendNull();
+          }
+          // Charge work for every column, even if the CSV line has fewer fields.
+          memory.spend(parsers.length + missing.length);
         }
-        throw e.withMessage(
-            "line %d, column %d (%s): %s",
-            in.line(field), field + 1, column.name(), String.valueOf(e.getMessage()));
+      }
+      if (rows.size() > 0) {
+        to.accept(rows);
+        rows.clear();
       }
     }
 
-    boolean isText() {
-      return to.type().storage() == Type.Storage.BYTES;
+    private @Nullable FieldParser[] parsers(Rows rows) {
+      @Nullable FieldParser[] parsers = new FieldParser[columns.size()];
+      for (int i = 0; i < parsers.length; i++) {
+        if (columns.get(i) instanceof Column column) {
+          ColumnBuilder values = rows.column(rows.schema().indexOf(column.name()));
+          parsers[i] =
+              new FieldParser(column, values, options, mark, found.fields.get(i).datePatterns());
+        }
+      }
+      return parsers;
     }
 
-    private void append(CsvScanner.Value raw) {
-      CsvScanner.Value value = isText() ? raw : raw.strip();
-      byte[] marker =
-          nulls.isEmpty() && !(isText() && raw.isQuoted()) ? ColumnProfile.nullMarker(value) : null;
-      if (marker != null) {
-        markers.add(marker);
-      }
-      if (isNull(raw) || (!isText() && (value.length() == 0 || marker != null))) {
-        if (!column.nullable()) {
-          throw SqlState.NOT_NULL_VIOLATION.error("the column can't be NULL");
+    /** Fails unless the fields that a record lacks, or has in excess, do not matter. */
+    private void checkSize(CsvScanner in) {
+      int fields = columns.size();
+      for (int i = fields; i < in.size(); i++) {
+        if (!in.isBlank(i) || csv.isStrict()) {
+          throw TableException.format(
+              "line %d, column %d: the first line has %d fields, and this one %d",
+              in.line(0), i + 1, fields, in.size());
         }
-        to.appendNull();
-        return;
       }
-      boolean isTime = to.type().isTime();
-      ParsedTime time = isTime ? parseTime(value) : null;
-      if (time != null && time.fits(to.type())) {
-        to.append(time.as(to.type(), ZoneOffset.UTC));
-      } else if (isTime) {
-        throw SqlState.INVALID_TEXT_REPRESENTATION.error(
-            "'%s' is not a valid %s like %s", value.shown(), to.type(), String.valueOf(pattern));
-      } else {
-        ValueText.append(to, value.bytes(), value.start(), value.length());
-      }
-    }
-
-    /**
-     * Parses a date or timestamp. The column's first value determines the format; if that is
-     * ambiguous, the remaining values decide.
-     */
-    private @Nullable ParsedTime parseTime(CsvScanner.Value value) {
-      if (pattern == null) {
-        ColumnProfile profile = profile();
-        profile.add(value);
-        if (profile.isAmbiguous()) {
-          profile = inferred().columns.get(field);
+      for (int i = in.size(); i < fields && !csv.flags().contains(CsvOptions.Flag.PAD); i++) {
+        if (columns.get(i) != null) {
+          throw TableException.format(
+              "line %d has only %d of %d fields: if the file is not cut off, %s makes the rest"
+                  + " NULL",
+              in.line(0), in.size(), fields, options.spell("PAD"));
         }
-        if (profile.isAmbiguous()) {
-          throw TableException.value(
-              "the dates may be %s or %s: give the date format",
-              profile.patterns().get(0), profile.patterns().get(1));
-        }
-        pattern = profile.patterns().getFirst();
       }
-      return value.time(pattern);
     }
   }
 }

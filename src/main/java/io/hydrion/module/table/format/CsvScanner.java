@@ -13,8 +13,8 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Splits CSV (RFC 4180, with any line ending) into records and fields, reading the file one chunk
- * at a time.
+ * Splits a range of a CSV file (RFC 4180, with any line ending) into records and fields, reading it
+ * one window at a time.
  */
 final class CsvScanner implements AutoCloseable {
   /** A value that matches no byte, used to disable the delimiter or the quote character. */
@@ -22,38 +22,52 @@ final class CsvScanner implements AutoCloseable {
 
   static final int WINDOW = 256 << 10;
 
-  private static final String BYTE_ORDER_MARK = "\357\273\277";
   private static final int RECORD_MAX = 64 << 20;
+  private static final long LOW_BITS = 0x0101010101010101L;
+  private static final long HIGH_BITS = 0x8080808080808080L;
+
+  /** In {@link #doubledQuotes}, marks a field that is not in quotes. */
+  private static final int UNQUOTED = -1;
 
   private final ByteSource source;
+  private final long limit;
   private final Budget memory;
-  private final Runnable check;
-  private int delimiter = NONE;
-  private int quote = NONE;
+  private final int delimiter;
+  private final int quote;
+  private final boolean trims;
 
-  /**
-   * The buffered chunk of the file, valid up to {@link #end}. The next record begins at {@link
-   * #at}.
-   */
+  /** The window of the file, valid up to {@link #end}. The next record begins at {@link #at}. */
   private byte[] text = Bytes.EMPTY;
 
   private int at;
   private int end;
 
-  /** The file offset at which the buffered chunk ends. */
+  /** The file offset at which the window ends. */
   private long position;
 
-  private long nextLine = 1;
+  private long line;
+  private long nextLine;
 
   /** The number of fields in the current record. */
   private int size;
 
   private final int[] starts = new int[Schema.COLUMNS_MAX];
-  private final int[] lengths = new int[Schema.COLUMNS_MAX];
+  private final int[] ends = new int[Schema.COLUMNS_MAX];
   private final int[] doubledQuotes = new int[Schema.COLUMNS_MAX];
-  private final boolean[] quoted = new boolean[Schema.COLUMNS_MAX];
-  private final long[] lines = new long[Schema.COLUMNS_MAX];
   private byte[] unescaped = Bytes.EMPTY;
+
+  /**
+   * How records are split into fields.
+   *
+   * @param trims whether the spaces around a field are removed
+   */
+  record Dialect(int delimiter, int quote, boolean trims) {
+    /** Each line is one field. */
+    static final Dialect LINES = new Dialect(NONE, NONE, false);
+  }
+
+  /** The start of a record: its offset in the file, and its line, counted from 1. */
+  record Position(long offset, long line) {}
 
   /** The text of a CSV field. It is valid only until the next field is requested. */
   record Value(byte[] bytes, int start, int length, boolean isQuoted) {
@@ -68,6 +82,10 @@ final class CsvScanner implements AutoCloseable {
         to--;
       }
       return new Value(bytes, from, to - from, isQuoted);
+    }
+
+    static Value of(byte[] text) {
+      return new Value(text, 0, text.length, false);
     }
 
     boolean is(byte[] other) {
@@ -91,38 +109,21 @@ final class CsvScanner implements AutoCloseable {
     }
   }
 
-  /** Creates a scanner positioned at the first non-blank record after the skipped lines. */
-  CsvScanner(
-      ByteSource source,
-      int delimiter,
-      int quote,
-      long skippedLines,
-      Budget memory,
-      Runnable check) {
+  /** Creates a scanner that is before the record at {@code from}, and ends at an offset. */
+  CsvScanner(ByteSource source, Dialect dialect, Position from, long limit, Budget memory) {
     this.source = source;
+    this.limit = limit;
     this.memory = memory;
-    this.check = check;
-    position = source.has(0, BYTE_ORDER_MARK) ? BYTE_ORDER_MARK.length() : 0;
-    for (long left = skippedLines; left > 0 && next(); ) {
-      left--;
-    }
-    this.delimiter = delimiter;
-    this.quote = quote;
-    TableException.checkFormat(next(true), "the file has no lines");
+    delimiter = dialect.delimiter;
+    quote = dialect.quote;
+    trims = dialect.trims && delimiter != ' ';
+    position = from.offset;
+    nextLine = from.line;
   }
 
-  /** Goes to the next record; false at the end. */
-  boolean next(boolean skipsBlankLines) {
-    while (next()) {
-      if (!skipsBlankLines || size > 1 || lengths[0] > 0 || quoted[0]) {
-        return true;
-      }
-    }
-    return false;
-  }
-
-  private boolean next() {
-    if (at == end && position == source.length()) {
+  /** Goes to the next record, which may be an empty line; false at the end. */
+  boolean next() {
+    if (at == end && position == limit) {
       return false;
     }
     while (!split()) {
@@ -131,9 +132,26 @@ final class CsvScanner implements AutoCloseable {
     return true;
   }
 
-  /** Refills the buffer from the start of the next record, growing it if the record did not fit. */
+  /**
+   * Passes over the next record without splitting it, if it has no quote and begins with a value.
+   * Otherwise it returns false, and {@link #next} has to read it.
+   */
+  boolean trySkip() {
+    if (at == end || (text[at] & 0xff) <= ' ' || text[at] == delimiter) {
+      return false;
+    }
+    int i = find(quote, at);
+    if (i + 1 >= end || text[i] == quote) {
+      return false;
+    }
+    at = i + (text[i] == '\r' && text[i + 1] == '\n' ? 2 : 1);
+    nextLine++;
+    return true;
+  }
+
+  /** Refills the window from the start of the next record, growing it if the record did not fit. */
   private void moveWindow() {
-    check.run();
+    memory.check();
     int kept = end - at;
     if (kept >= RECORD_MAX) {
       throw TableException.format(
@@ -141,7 +159,7 @@ final class CsvScanner implements AutoCloseable {
     }
     position -= kept;
     int length = Math.clamp(2L * kept, WINDOW, RECORD_MAX);
-    ByteBuffer window = source.read(position, Math.min(length, source.length() - position));
+    ByteBuffer window = source.read(position, Math.min(length, limit - position));
     text = window.array();
     at = window.arrayOffset();
     end = at + window.capacity();
@@ -149,64 +167,102 @@ final class CsvScanner implements AutoCloseable {
   }
 
   /**
-   * Splits the next record into fields. Returns false if the buffer ends before the record is known
+   * Splits the next record into fields. Returns false if the window ends before the record is known
    * to be complete.
    */
   private boolean split() {
-    boolean hasMore = position < source.length();
-    long line = nextLine;
-    size = 0;
-    for (int i = at; ; i++) {
-      if (size == Schema.COLUMNS_MAX) {
-        throw TableException.format("line %d has more than %d fields", line, size);
+    boolean hasMore = position < limit;
+    line = nextLine;
+    int breaks = 0;
+    for (int i = at, field = 0; ; i++, field++) {
+      if (field == Schema.COLUMNS_MAX) {
+        throw TableException.format("line %d has more than %d fields", line, field);
       }
-      lines[size] = line;
-      doubledQuotes[size] = 0;
-      quoted[size] = i < end && text[i] == quote;
-      if (quoted[size]) {
-        starts[size] = ++i;
-        for (; i < end && (text[i] != quote || (i + 1 < end && text[i + 1] == quote)); i++) {
-          if (text[i] == quote) {
-            doubledQuotes[size]++;
+      i = trims ? skipSpaces(i) : i;
+      if (i < end && text[i] == quote) {
+        starts[field] = i + 1;
+        int doubled = 0;
+        for (i = find(quote, i + 1); i < end; i = find(quote, i + 1)) {
+          if (text[i] != quote) {
+            breaks += text[i] == '\n' ? 1 : 0;
+          } else if (i + 1 < end && text[i + 1] == quote) {
+            doubled++;
             i++;
-          } else if (text[i] == '\n') {
-            line++;
+          } else {
+            break;
           }
         }
         if (i == end && !hasMore) {
-          throw wrongQuote("a quote is not closed");
+          throw wrongQuote(field, "a quote is not closed");
         }
-        lengths[size] = i - starts[size];
-        i++;
+        doubledQuotes[field] = doubled;
+        ends[field] = i;
+        i = delimiter == ' ' ? i + 1 : skipSpaces(i + 1);
+        if (i < end && !ends(delimiter, text[i])) {
+          throw wrongQuote(field, "there is text after a closing quote");
+        }
       } else {
-        starts[size] = i;
-        while (i < end && !endsField(text[i])) {
-          i++;
+        starts[field] = i;
+        doubledQuotes[field] = UNQUOTED;
+        i = find(delimiter, i);
+        ends[field] = i;
+        while (trims && ends[field] > starts[field] && text[ends[field] - 1] == ' ') {
+          ends[field]--;
         }
-        lengths[size] = i - starts[size];
       }
       if (i + 1 >= end && hasMore) {
         return false;
-      }
-      if (i < end && !endsField(text[i])) {
-        throw wrongQuote("there is text after a closing quote");
-      }
-      size++;
-      if (i == end || text[i] != delimiter) {
+      } else if (i == end || text[i] != delimiter) {
         boolean isCrLf = i + 1 < end && text[i] == '\r' && text[i + 1] == '\n';
         at = Math.min(end, i + (isCrLf ? 2 : 1));
-        nextLine = line + 1;
+        size = field + 1;
+        nextLine = line + breaks + 1;
         return true;
       }
     }
   }
 
-  private boolean endsField(byte b) {
-    return b == delimiter || b == '\n' || b == '\r';
+  private int skipSpaces(int from) {
+    int i = from;
+    while (i < end && text[i] == ' ') {
+      i++;
+    }
+    return i;
   }
 
-  private TableException wrongQuote(String what) {
-    return TableException.format("line %d, column %d: %s", lines[size], size + 1, what);
+  /** Returns the index of the next such character or line break, or the end of the window. */
+  private int find(int character, int from) {
+    long pattern = LOW_BITS * (character & 0xff);
+    int i = from;
+    while (i <= end - Long.BYTES) {
+      // Test eight bytes at once. The lowest bit is that of the first byte that is equal, or is a
+      // control character up to '\r'.
+      long word = Bytes.getLong(text, i);
+      long other = word ^ pattern;
+      long found = ((other - LOW_BITS) | (word - LOW_BITS * ('\r' + 1))) & ~word & HIGH_BITS;
+      if (found == 0) {
+        i += Long.BYTES;
+        continue;
+      }
+      i += Long.numberOfTrailingZeros(found) >>> 3;
+      if (ends(character, text[i])) {
+        return i;
+      }
+      i++;
+    }
+    while (i < end && !ends(character, text[i])) {
+      i++;
+    }
+    return i;
+  }
+
+  private static boolean ends(int character, byte b) {
+    return b == character || b == '\n' || b == '\r';
+  }
+
+  private TableException wrongQuote(int field, String what) {
+    size = field + 1;
+    return TableException.format("line %d, column %d: %s", line(field), size, what);
   }
 
   /** The number of fields in the record. */
@@ -214,14 +270,66 @@ final class CsvScanner implements AutoCloseable {
     return size;
   }
 
-  /** The line in which a field begins, counted from 1. */
-  long line(int field) {
-    return lines[Math.min(field, size - 1)];
+  /** Whether the record has nothing but delimiters and white space. */
+  boolean isBlank() {
+    for (int field = 0; field < size; field++) {
+      if (!isBlank(field)) {
+        return false;
+      }
+    }
+    return true;
   }
 
-  /** How much of the file has been read. */
-  long offset() {
-    return position - (end - at);
+  /** Whether a field has nothing but white space, and no quotes. */
+  boolean isBlank(int field) {
+    for (int i = starts[field]; i < ends[field]; i++) {
+      if (text[i] != ' ' && text[i] != '\t') {
+        return false;
+      }
+    }
+    return !isQuoted(field);
+  }
+
+  boolean isEmptyLine() {
+    return size == 1 && starts[0] == ends[0] && !isQuoted(0);
+  }
+
+  /** The line in which a field begins, counted from 1. */
+  long line(int field) {
+    long number = line;
+    for (int i = starts[0]; i < starts[Math.min(field, size - 1)]; i++) {
+      number += text[i] == '\n' ? 1 : 0;
+    }
+    return number;
+  }
+
+  /** Where the next record begins. */
+  Position position() {
+    return new Position(position - (end - at), nextLine);
+  }
+
+  // Loops over all fields of a file use the following methods, which allocate nothing.
+
+  /** The window in which the fields of the record lie, without their enclosing quotes. */
+  byte[] text() {
+    return text;
+  }
+
+  int start(int field) {
+    return starts[field];
+  }
+
+  int end(int field) {
+    return ends[field];
+  }
+
+  boolean isQuoted(int field) {
+    return doubledQuotes[field] != UNQUOTED;
+  }
+
+  /** Whether a field has doubled quotes, so that its range of the window is not its value. */
+  boolean isEscaped(int field) {
+    return doubledQuotes[field] > 0;
   }
 
   /** Returns a field of the current record. Omitted trailing fields are empty. */
@@ -230,10 +338,10 @@ final class CsvScanner implements AutoCloseable {
       return new Value(text, 0, 0, false);
     }
     int start = starts[field];
-    if (doubledQuotes[field] == 0) {
-      return new Value(text, start, lengths[field], quoted[field]);
+    if (!isEscaped(field)) {
+      return new Value(text, start, ends[field] - start, isQuoted(field));
     }
-    int length = lengths[field] - doubledQuotes[field];
+    int length = ends[field] - start - doubledQuotes[field];
     if (unescaped.length < length) {
       memory.reserve(length - unescaped.length);
       unescaped = Heap.newBytes(length);

@@ -4,56 +4,72 @@ import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.util.Bytes;
+import java.nio.charset.Charset;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The user's options for importing a file. Options that are null or empty are inferred.
  *
- * @param delimiter one ASCII character, or {@code TAB}
- * @param quote one ASCII character, or {@code NONE}
- * @param skippedLines how many lines come before the table
- * @param nulls the texts that mean NULL
- * @param dateFormat a pattern of strftime
+ * @param encoding of a text file that has no byte order mark; the default is UTF-8
  * @param types types by the names of columns
+ * @param syntax how messages spell an option
  */
 public record LoadOptions(
     @Nullable Format format,
-    @Nullable String delimiter,
-    @Nullable String quote,
-    @Nullable Boolean hasHeader,
-    long skippedLines,
-    List<String> nulls,
-    @Nullable String dateFormat,
-    Map<String, Type> types) {
+    @Nullable Charset encoding,
+    CsvOptions csv,
+    Map<String, Type> types,
+    Syntax syntax) {
   /** The empty set of import options, with which every setting is inferred from the file. */
   public static final LoadOptions NONE =
-      new LoadOptions(null, null, null, null, 0, List.of(), null, Map.of());
-
-  public static final int NULLS_MAX = 16;
+      new LoadOptions(null, null, CsvOptions.NONE, Map.of(), Syntax.COMMAND);
 
   /** The file formats that can be imported. */
   public enum Format {
     CSV,
+    JSONL,
     ARROW,
     PARQUET
   }
 
-  public LoadOptions {
-    if (nulls.size() > NULLS_MAX) {
-      throw TableException.invalid("up to %d texts may mean NULL", NULLS_MAX);
+  /** The spelling of options in TABLE.LOAD, and in {@code hydrion table load}. */
+  public enum Syntax {
+    COMMAND,
+    TOOL
+  }
+
+  /** Returns the encoding with a name such as windows-1252, latin1 or UTF-16LE. */
+  public static Charset encoding(String name) {
+    try {
+      return Charset.forName(name);
+    } catch (IllegalArgumentException e) {
+      throw TableException.invalid("unknown encoding '%s'", name);
     }
   }
 
-  boolean isForCsv() {
-    return delimiter != null
-        || quote != null
-        || hasHeader != null
-        || skippedLines > 0
-        || !nulls.isEmpty()
-        || dateFormat != null;
+  /** Spells an option of TABLE.LOAD as this user has to type it, for a message. */
+  String spell(String option, String... values) {
+    String name =
+        syntax == Syntax.COMMAND
+            ? option
+            : "--" + Bytes.lower(option).replaceFirst("^(no|date)(?=header|format)", "$1-");
+    List<String> words =
+        Stream.of(values)
+            .map(value -> value.matches("[\\w.,%/]+") ? value : "'" + value + "'")
+            .toList();
+    return (name + " " + String.join(syntax == Syntax.TOOL ? "=" : " ", words)).strip();
+  }
+
+  /** Returns the error for a text that is not UTF-8. */
+  TableException notUtf8() {
+    return TableException.value(
+        "the text is not UTF-8: give the file's encoding, such as %s",
+        spell("ENCODING", "windows-1252"));
   }
 
   /** Returns the schema of a new table for a file, applying the user's type overrides. */

@@ -1,8 +1,7 @@
 package io.hydrion.module.table.format;
 
 import dev.hardwood.internal.encoding.DeltaBinaryPackedDecoder;
-import dev.hardwood.internal.encoding.RleBitPackingHybridDecoder;
-import dev.hardwood.internal.encoding.simd.VectorSupport;
+import dev.hardwood.internal.metadata.DataPageHeader;
 import dev.hardwood.internal.metadata.DataPageHeaderV2;
 import dev.hardwood.internal.metadata.PageHeader;
 import dev.hardwood.internal.thrift.PageHeaderReader;
@@ -12,19 +11,21 @@ import dev.hardwood.metadata.Encoding;
 import dev.hardwood.metadata.PhysicalType;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.Heap;
+import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.StringPool;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
+import io.hydrion.util.Bytes;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.IntBuffer;
 import java.util.Arrays;
 import java.util.Objects;
-import java.util.logging.Level;
-import java.util.logging.Logger;
 import java.util.stream.IntStream;
 import java.util.zip.CRC32;
 import org.jspecify.annotations.Nullable;
@@ -39,64 +40,51 @@ final class ParquetChunk implements RowAssembler.Values {
 
   private static final int HEADER_MAX = 16 << 20;
 
-  /**
-   * The logger on which Hardwood, the Parquet library, would report running without SIMD. This
-   * strong reference keeps its raised log level from being lost to garbage collection.
-   */
-  private static final Logger SIMD_LOG = Logger.getLogger(VectorSupport.class.getName());
-
-  static {
-    SIMD_LOG.setLevel(Level.WARNING);
-  }
-
   private final ByteSource source;
   private final ParquetColumn column;
   private final CompressionCodec codec;
   private final Budget chunkMemory;
   private final Budget pageMemory;
-  private final Runnable check;
-  private final Scratch scratch;
   private long position;
 
-  /** The number of rows in the Parquet pages not yet read. */
-  private int rowsLeft;
+  /**
+   * The number of entries in the pages not yet read. An entry is a value or a NULL, and in a nested
+   * column also an empty list.
+   */
+  private long entriesLeft;
 
   private @Nullable Vector dictionary;
 
-  /**
-   * The current Parquet page: its definition levels (0 for NULL), its non-NULL values, and its
-   * dictionary codes, if any.
-   */
-  private int @Nullable [] levels;
+  /** The current page's definition levels, or null if all its entries are values. */
+  private int @Nullable [] definitions;
 
+  /** Its repetition levels, or null if the column is in no list. */
+  private int @Nullable [] repetitions;
+
+  /** Its values or, if it has codes, the dictionary. */
   private Vector values;
+
   private int @Nullable [] codes;
-  private int pageRows;
-  private int nextRow;
+
+  /** Whether the values are those of the table's type as they are. */
+  private boolean isUnchanged;
+
+  private int pageEntries;
+  private int nextEntry;
   private int nextValue;
 
-  ParquetChunk(
-      ByteSource source,
-      ParquetColumn column,
-      ColumnChunk chunk,
-      int rows,
-      Budget memory,
-      Scratch scratch,
-      Runnable check) {
-    TableException.checkFormat(
-        chunk.metaData().numValues() == rows && chunk.metaData().type() == column.physicalType(),
-        "a Parquet column does not match its row group");
+  ParquetChunk(ByteSource source, ParquetColumn column, ColumnChunk chunk, Budget memory) {
     this.source = source;
     this.column = column;
-    this.check = check;
-    this.scratch = scratch;
     codec = chunk.metaData().codec();
     position = chunk.chunkStartOffset();
-    rowsLeft = rows;
+    entriesLeft = chunk.metaData().numValues();
     chunkMemory = memory;
     pageMemory = memory.child();
     values = new ColumnBuilder(column.storedType(), memory).view();
   }
+
+  // ---- a flat column
 
   @Override
   public void read(int start, int n, ColumnBuilder to) {
@@ -104,41 +92,127 @@ final class ParquetChunk implements RowAssembler.Values {
   }
 
   private ColumnBuilder readRows(int n, ColumnBuilder to) throws IOException {
+    Scratch scratch = new Scratch();
     for (int left = n; left > 0; ) {
-      while (nextRow == pageRows) {
-        readPage();
+      require(hasNext());
+      int count = Math.min(Math.min(left, pageEntries - nextEntry), Scratch.ROWS);
+      if (isUnchanged && definitions == null && codes == null) {
+        appendRange(count, to);
+      } else {
+        Scratch.Mark mark = scratch.mark();
+        int[] indexes = scratch.ints();
+        nextIndexes(indexes, 0, count);
+        if (isUnchanged) {
+          to.append(values.gather(indexes, count, definitions != null, scratch));
+        } else {
+          IntStream.range(0, count).forEach(i -> column.append(values, indexes[i], to));
+        }
+        scratch.release(mark);
       }
-      int count = Math.min(Math.min(left, pageRows - nextRow), Scratch.ROWS);
-      Scratch.Mark mark = scratch.mark();
-      column.append(values, nextEntries(count), count, to, scratch);
-      scratch.release(mark);
       left -= count;
     }
     return to;
   }
 
-  /** Returns the value index for each of the page's next rows, or -1 for NULL. */
-  private int[] nextEntries(int count) {
-    int[] entries = scratch.ints();
-    int size = values.size();
-    int next = nextValue;
-    for (int i = 0; i < count; i++) {
-      if (levels != null && levels[nextRow + i] == 0) {
-        entries[i] = -1;
-      } else {
-        entries[i] = Objects.checkIndex(codes == null ? next : codes[next], size);
-        next++;
+  private void appendRange(int count, ColumnBuilder to) {
+    if (to.type().storage() == Type.Storage.BYTES) {
+      StringPool pool = values.pool();
+      to.append(ByteBuffer.wrap(pool.bytes()), IntBuffer.wrap(pool.offsets()), nextValue, count);
+    } else {
+      to.append(values, nextValue, count);
+    }
+    nextValue += count;
+    nextEntry += count;
+  }
+
+  @Override
+  public @Nullable Vector readCoded(int start, int n, ColumnBuilder to) {
+    Vector coded = ParquetReader.guarded(() -> readCodes(n));
+    if (coded.size() == n) {
+      return coded;
+    } else if (coded.size() > 0) {
+      to.append(coded);
+    }
+    read(start, n - coded.size(), to);
+    return null;
+  }
+
+  /** Reads up to {@code n} rows, for as long as they are strings from a small dictionary. */
+  private Vector readCodes(int n) throws IOException {
+    boolean isString = column.type().storage() == Type.Storage.BYTES;
+    int[] indexes = {};
+    int size = 0;
+    StringPool pool = StringPool.EMPTY;
+    boolean hasNulls = false;
+    while (isString
+        && size < n
+        && hasNext()
+        && isUnchanged
+        && codes != null
+        && values.size() <= RowGroup.ROWS) {
+      indexes = size == 0 ? Heap.allocate((long) Integer.BYTES * n, () -> new int[n]) : indexes;
+      int count = Math.min(n - size, pageEntries - nextEntry);
+      nextIndexes(indexes, size, count);
+      size += count;
+      pool = values.pool();
+      hasNulls |= definitions != null;
+    }
+    boolean[] nulls = hasNulls ? new boolean[size] : null;
+    for (int i = 0; nulls != null && i < size; i++) {
+      nulls[i] = indexes[i] < 0;
+      indexes[i] = Math.max(0, indexes[i]);
+    }
+    return Vector.ofStrings(column.type(), size, pool, indexes, nulls);
+  }
+
+  /** Finds the index in {@link #values} for each of the page's next entries, or -1 for NULL. */
+  private void nextIndexes(int[] to, int at, int count) {
+    if (definitions == null && codes != null) {
+      System.arraycopy(codes, nextValue, to, at, count);
+      nextValue += count;
+      nextEntry += count;
+    } else {
+      for (int i = at; i < at + count; i++) {
+        to[i] = nextIndex();
       }
     }
-    nextValue = next;
-    nextRow += count;
-    return entries;
+  }
+
+  private int nextIndex() {
+    boolean isValue = definition() == column.definitionMax();
+    nextEntry++;
+    return !isValue ? -1 : codes == null ? nextValue++ : codes[nextValue++];
+  }
+
+  // ---- a column within lists or structs
+
+  /** Whether there is another entry. The following methods refer to it. */
+  boolean hasNext() throws IOException {
+    while (nextEntry == pageEntries && entriesLeft > 0) {
+      readPage();
+    }
+    return nextEntry < pageEntries;
+  }
+
+  /** How many of the optional and repeated fields on the entry's path are present. */
+  int definition() {
+    return definitions == null ? column.definitionMax() : definitions[nextEntry];
+  }
+
+  /** The depth of the list that the entry continues, or 0 if it begins a row. */
+  int repetition() {
+    return repetitions == null ? 0 : repetitions[nextEntry];
+  }
+
+  /** Appends the entry's value, or NULL if it has none, and goes past it. */
+  void next(ColumnBuilder to) {
+    column.append(values, nextIndex(), to);
   }
 
   // ---- pages
 
   private void readPage() throws IOException {
-    check.run();
+    pageMemory.check();
     pageMemory.releaseAll();
     PageHeader header;
     try {
@@ -163,17 +237,18 @@ final class ParquetChunk implements RowAssembler.Values {
       }
       case DATA_PAGE -> {
         ByteBuffer data = decompress(page, size);
-        require(
-            !column.isNullable()
-                || header.dataPageHeader().definitionLevelEncoding() == Encoding.RLE);
-        ByteBuffer levelBytes = take(data, column.isNullable() ? data.getInt() : 0);
-        int count = startPage(header.dataPageHeader().numValues(), levelBytes);
-        decode(header.dataPageHeader().encoding(), data, count);
+        DataPageHeader of = header.dataPageHeader();
+        ByteBuffer repeated =
+            takeLevels(data, column.repetitionMax(), of.repetitionLevelEncoding());
+        ByteBuffer defined = takeLevels(data, column.definitionMax(), of.definitionLevelEncoding());
+        int count = startPage(of.numValues(), repeated, defined);
+        decode(of.encoding(), data, count);
       }
       case DATA_PAGE_V2 -> {
         DataPageHeaderV2 of = header.dataPageHeaderV2();
-        page.position(of.repetitionLevelsByteLength());
-        int count = startPage(of.numValues(), take(page, of.definitionLevelsByteLength()));
+        ByteBuffer repeated = take(page, of.repetitionLevelsByteLength());
+        int count =
+            startPage(of.numValues(), repeated, take(page, of.definitionLevelsByteLength()));
         boolean isCompressed = of.isCompressed() && page.hasRemaining();
         decode(
             of.encoding(), isCompressed ? decompress(page, size - page.position()) : page, count);
@@ -199,27 +274,48 @@ final class ParquetChunk implements RowAssembler.Values {
           case ZSTD -> Compression.ZSTD;
           case BROTLI -> Compression.BROTLI;
           case LZ4_RAW -> Compression.LZ4_RAW;
-          case LZ4, LZO ->
+          case LZ4 -> Compression.LZ4_HADOOP;
+          case LZO ->
               throw TableException.invalid("Parquet's old codec %s is not supported", codec);
         };
     return compression == null
         ? page
-        : ByteBuffer.wrap(compression.decompress(page, size, pageMemory, check))
+        : ByteBuffer.wrap(compression.decompress(page, size, pageMemory, pageMemory::check))
             .order(ByteOrder.LITTLE_ENDIAN);
   }
 
-  /**
-   * Starts a data page by decoding its definition levels, and returns the number of non-NULL
-   * values.
-   */
-  private int startPage(int rows, ByteBuffer levelBytes) throws IOException {
-    require(rows >= 0 && rows <= rowsLeft);
-    rowsLeft -= rows;
-    pageRows = rows;
-    nextRow = 0;
+  private static ByteBuffer takeLevels(ByteBuffer data, int max, Encoding encoding) {
+    if (max > 0 && encoding != Encoding.RLE) {
+      throw TableException.invalid("Parquet's encoding %s of levels is not supported", encoding);
+    }
+    return take(data, max == 0 ? 0 : data.getInt());
+  }
+
+  /** Starts a data page by decoding its levels, and returns the number of its values. */
+  private int startPage(int entries, ByteBuffer repeated, ByteBuffer defined) throws IOException {
+    require(entries >= 0 && entries <= entriesLeft);
+    entriesLeft -= entries;
+    pageEntries = entries;
+    nextEntry = 0;
     nextValue = 0;
-    levels = column.isNullable() ? runs(levelBytes, 1, rows) : null;
-    return levels == null ? rows : (int) Arrays.stream(levels).filter(level -> level != 0).count();
+    repetitions = column.repetitionMax() == 0 ? null : levels(repeated, column.repetitionMax());
+    int max = column.definitionMax();
+    if (max == 0 || ParquetRuns.isConstant(defined, max, entries)) {
+      definitions = null;
+      return entries;
+    }
+    int[] levels = levels(defined, max);
+    int count = 0;
+    for (int level : levels) {
+      count += level == max ? 1 : 0;
+    }
+    definitions = count == entries ? null : levels;
+    return count;
+  }
+
+  private int[] levels(ByteBuffer data, int max) throws IOException {
+    int bits = Integer.SIZE - Integer.numberOfLeadingZeros(max);
+    return ParquetRuns.decode(data, bits, pageEntries, max + 1, pageMemory);
   }
 
   // ---- encodings
@@ -230,17 +326,18 @@ final class ParquetChunk implements RowAssembler.Values {
       return;
     }
     ColumnBuilder to = new ColumnBuilder(column.storedType(), pageMemory);
-    values =
+    Vector decoded =
         switch (encoding) {
           case PLAIN -> plain(data, count, pageMemory);
           case PLAIN_DICTIONARY, RLE_DICTIONARY -> {
             int bits = data.get();
-            codes = runs(data, bits, count);
-            yield Objects.requireNonNull(dictionary);
+            Vector entries = Objects.requireNonNull(dictionary);
+            codes = ParquetRuns.decode(data, bits, count, entries.size(), pageMemory);
+            yield entries;
           }
           case RLE -> {
             require(column.physicalType() == PhysicalType.BOOLEAN);
-            codes = runs(take(data, data.getInt()), 1, count);
+            codes = ParquetRuns.decode(take(data, data.getInt()), 1, count, 2, pageMemory);
             yield Vector.ofLongs(Type.BOOL, 2, new long[] {0, 1}, null);
           }
           case DELTA_BINARY_PACKED -> {
@@ -257,6 +354,16 @@ final class ParquetChunk implements RowAssembler.Values {
           default ->
               throw TableException.invalid("Parquet's encoding %s is not supported", encoding);
         };
+    use(decoded);
+  }
+
+  // A dictionary serves many pages, and is checked only once.
+  @SuppressWarnings("ReferenceEquality")
+  private void use(Vector decoded) {
+    if (decoded != values) {
+      values = decoded;
+      isUnchanged = column.keeps(decoded);
+    }
   }
 
   private Vector plain(ByteBuffer data, int count, Budget memory) throws IOException {
@@ -274,16 +381,29 @@ final class ParquetChunk implements RowAssembler.Values {
           IntStream.range(0, count)
               .forEach(i -> to.append((data.get(data.position() + i / 8) >> (i % 8)) & 1L));
       case BYTE_ARRAY, INT96, FIXED_LEN_BYTE_ARRAY -> {
-        boolean hasLengths = column.physicalType() == PhysicalType.BYTE_ARRAY;
-        for (int i = 0; i < count; i++) {
-          int length = hasLengths ? data.getInt() : column.width();
-          require(length >= 0 && length <= data.remaining());
-          to.append(data.array(), data.arrayOffset() + data.position(), length);
-          data.position(data.position() + length);
-        }
+        return plainStrings(data, count, memory);
       }
     }
     return to.view();
+  }
+
+  private Vector plainStrings(ByteBuffer data, int count, Budget memory) throws IOException {
+    int prefix = column.physicalType() == PhysicalType.BYTE_ARRAY ? Integer.BYTES : 0;
+    require((long) prefix * count <= data.remaining());
+    byte[] bytes = memory.allocate(data.remaining() - prefix * count);
+    memory.reserve((long) Integer.BYTES * count);
+    int[] offsets = Heap.allocate((long) Integer.BYTES * count, () -> new int[count + 2]);
+    byte[] from = data.array();
+    int at = data.arrayOffset() + data.position();
+    int width = column.width();
+    for (int i = 0; i < count; i++) {
+      // If a length is too large, the copy fails before anything beyond the page is read.
+      int length = prefix == 0 ? width : Bytes.getInt(from, at);
+      System.arraycopy(from, at + prefix, bytes, offsets[i], length);
+      offsets[i + 1] = offsets[i] + length;
+      at += prefix + length;
+    }
+    return Vector.ofStrings(Type.BYTES, count, new StringPool(bytes, offsets, count), null, null);
   }
 
   /**
@@ -320,16 +440,6 @@ final class ParquetChunk implements RowAssembler.Values {
     return ByteBuffer.wrap(plain).order(ByteOrder.LITTLE_ENDIAN);
   }
 
-  private int[] runs(ByteBuffer data, int bits, int count) throws IOException {
-    require(count == 0 || bits == 0 || data.hasRemaining());
-    pageMemory.reserve((long) Integer.BYTES * count);
-    int[] numbers = Heap.allocate((long) Integer.BYTES * count, () -> new int[count]);
-    int start = data.arrayOffset() + data.position();
-    new RleBitPackingHybridDecoder(data.array(), start, data.remaining(), bits)
-        .readInts(numbers, 0, count);
-    return numbers;
-  }
-
   private long[] deltas(ByteBuffer data, int count) throws IOException {
     // Validate the block size and miniblock count first, because the Parquet library (Hardwood)
     // allocates memory based on them.
@@ -351,7 +461,7 @@ final class ParquetChunk implements RowAssembler.Values {
     return part;
   }
 
-  private static void require(boolean isValid) throws IOException {
+  static void require(boolean isValid) throws IOException {
     if (!isValid) {
       throw new IOException("invalid page");
     }

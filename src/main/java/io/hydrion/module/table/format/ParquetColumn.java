@@ -4,9 +4,8 @@ import dev.hardwood.metadata.LogicalType;
 import dev.hardwood.metadata.PhysicalType;
 import dev.hardwood.schema.ColumnSchema;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.SqlState;
-import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.StringPool;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
@@ -14,6 +13,7 @@ import io.hydrion.util.Bytes;
 import java.math.BigInteger;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.time.Duration;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -54,12 +54,6 @@ final class ParquetColumn {
     boolean isBytes = stored.equals(Type.BYTES);
     if (physical == PhysicalType.INT96) {
       return new Mapping(Type.TIMESTAMP, (from, row, to) -> to.append(int96(bytes(from, row))));
-    } else if (logical == null
-        || logical instanceof LogicalType.NullType
-        || logical instanceof LogicalType.BsonType
-        || logical instanceof LogicalType.GeometryType
-        || logical instanceof LogicalType.GeographyType) {
-      return unchanged(stored);
     } else if (logical instanceof LogicalType.IntType of && stored.isInteger()) {
       return of.isSigned() || of.bitWidth() < 32
           ? unchanged(stored)
@@ -86,6 +80,21 @@ final class ParquetColumn {
             || logical instanceof LogicalType.EnumType
             || logical instanceof LogicalType.JsonType)) {
       return unchanged(Type.TEXT);
+    } else if (logical instanceof LogicalType.TimeType of && stored.isInteger()) {
+      long unitNanos =
+          switch (of.unit()) {
+            case MILLIS -> 1_000_000;
+            case MICROS -> 1000;
+            case NANOS -> 1;
+          };
+      byte[] zone = Bytes.of(of.isAdjustedToUTC() ? "+00" : "");
+      return new Mapping(
+          Type.TEXT,
+          (from, row, to) ->
+              to.appendValue(
+                  Bytes.concat(TimeTexts.timeOfDay(from.longs()[row], unitNanos), zone)));
+    } else if (isBytes && logical instanceof LogicalType.IntervalType) {
+      return new Mapping(Type.TEXT, (from, row, to) -> to.appendValue(interval(bytes(from, row))));
     } else if (isBytes && logical instanceof LogicalType.UuidType) {
       return new Mapping(Type.TEXT, (from, row, to) -> to.appendValue(uuid(bytes(from, row))));
     } else if (isBytes && logical instanceof LogicalType.Float16Type) {
@@ -94,8 +103,8 @@ final class ParquetColumn {
           (from, row, to) ->
               to.append(Float.float16ToFloat(Short.reverseBytes(bytes(from, row).getShort()))));
     }
-    throw TableException.invalid(
-        "column '%s' is a %s of Parquet, which tables don't have", column.name(), logical);
+    // The type is not annotated, is a kind of bytes such as a geometry, or is wrongly annotated.
+    return unchanged(stored);
   }
 
   private static Type storedType(PhysicalType physical) {
@@ -150,6 +159,8 @@ final class ParquetColumn {
           long value;
           if (isInteger) {
             value = from.longs()[row];
+          } else if (from.pool().length(row) <= Long.BYTES) {
+            value = bigEndian(from.pool(), row);
           } else {
             requireRange(from.pool().length(row) <= DECIMAL_BYTES_MAX, type);
             BigInteger wide = new BigInteger(from.pool().get(row));
@@ -165,6 +176,25 @@ final class ParquetColumn {
 
   private static ByteBuffer bytes(Vector from, int row) {
     return ByteBuffer.wrap(from.pool().bytes(), from.pool().start(row), from.pool().length(row));
+  }
+
+  /** Reads a signed number of up to eight bytes. */
+  private static long bigEndian(StringPool pool, int entry) {
+    int start = pool.start(entry);
+    int end = start + pool.length(entry);
+    long value = start < end && pool.bytes()[start] < 0 ? -1 : 0;
+    for (int i = start; i < end; i++) {
+      value = (value << Byte.SIZE) | (pool.bytes()[i] & 0xff);
+    }
+    return value;
+  }
+
+  private static byte[] interval(ByteBuffer bytes) {
+    bytes.order(ByteOrder.LITTLE_ENDIAN);
+    long months = Integer.toUnsignedLong(bytes.getInt());
+    long days = Integer.toUnsignedLong(bytes.getInt());
+    return TimeTexts.interval(
+        months, days, Duration.ofMillis(Integer.toUnsignedLong(bytes.getInt())));
   }
 
   private static long int96(ByteBuffer bytes) {
@@ -185,10 +215,6 @@ final class ParquetColumn {
     }
   }
 
-  String name() {
-    return column.name();
-  }
-
   Type type() {
     return mapping.type;
   }
@@ -197,43 +223,35 @@ final class ParquetColumn {
     return mapping.wide;
   }
 
-  /**
-   * Converts a batch of stored values and appends them to a column. On failure, the column holds
-   * all values before the invalid one.
-   *
-   * @param rows the positions of the values, or -1 for NULL
-   */
-  void append(Vector stored, int[] rows, int n, ColumnBuilder to, Scratch scratch) {
-    if (mapping.keepsValues) {
-      Vector batch = stored.gather(rows, n, isNullable(), scratch);
-      if (isInRange(batch)) {
-        to.append(batch);
-        return;
-      }
-    }
-    for (int i = 0; i < n; i++) {
-      if (rows[i] < 0) {
-        to.appendNull();
-      } else {
-        mapping.converter.append(stored, rows[i], to);
-      }
+  /** Converts a stored value and appends it to a column. The row -1 stands for NULL. */
+  void append(Vector stored, int row, ColumnBuilder to) {
+    if (row < 0) {
+      to.appendNull();
+    } else {
+      mapping.converter.append(stored, row, to);
     }
   }
 
-  private boolean isInRange(Vector batch) {
-    long[] values = batch.longs();
+  /** Whether all stored values are those of the table's type as they are. */
+  boolean keeps(Vector stored) {
+    long[] values = stored.longs();
     long min = type().min();
     long max = type().max();
-    for (int i = 0; i < Math.min(values.length, batch.size()); i++) {
+    int count = min == Long.MIN_VALUE ? 0 : Math.min(values.length, stored.size());
+    for (int i = 0; i < count; i++) {
       if (values[i] < min || values[i] > max) {
         return false;
       }
     }
-    return true;
+    return mapping.keepsValues;
   }
 
-  boolean isNullable() {
-    return column.maxDefinitionLevel() > 0;
+  int definitionMax() {
+    return column.maxDefinitionLevel();
+  }
+
+  int repetitionMax() {
+    return column.maxRepetitionLevel();
   }
 
   PhysicalType physicalType() {

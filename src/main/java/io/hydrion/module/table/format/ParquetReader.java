@@ -2,32 +2,39 @@ package io.hydrion.module.table.format;
 
 import dev.hardwood.internal.EncryptedParquetException;
 import dev.hardwood.internal.thrift.FileMetaDataReader;
+import dev.hardwood.metadata.ColumnMetaData;
 import dev.hardwood.metadata.FileMetaData;
+import dev.hardwood.metadata.LogicalType;
 import dev.hardwood.metadata.RepetitionType;
 import dev.hardwood.metadata.RowGroup;
 import dev.hardwood.metadata.SchemaElement;
 import dev.hardwood.schema.FileSchema;
+import dev.hardwood.schema.SchemaNode;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.BudgetException;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads Apache Parquet files with flat columns. The Hardwood library parses the metadata and
- * decodes numbers; every length is validated before that library allocates memory for it (decision
- * 145).
+ * Reads Apache Parquet files. The Hardwood library parses the metadata; every length is validated
+ * before that library allocates memory for it (decision 145).
  */
-final class ParquetReader implements TableFile {
+final class ParquetReader extends TableFile {
   static final String MAGIC = "PAR1";
 
   private static final int FOOTER_MAX = 64 << 20;
@@ -39,28 +46,45 @@ final class ParquetReader implements TableFile {
    */
   private static final long VALUES_PER_BYTE_MAX = 10_000;
 
+  private static final int TABLE_GROUP_ROWS = io.hydrion.module.table.RowGroup.ROWS;
+
+  /** Row groups of the file are read together until they have this many rows. */
+  private static final int RUN_ROWS_MIN = TABLE_GROUP_ROWS * 3 / 4;
+
   private final ByteSource source;
-  private final Budget memory;
-  private final Runnable check;
   private final FileMetaData metadata;
+
+  /** The top-level fields, which become the table's columns. */
+  private final List<SchemaNode> fields;
+
+  /** The columns of the file, of which a nested field may have several. */
   private final List<ParquetColumn> columns;
+
   private final Schema schema;
-  private final Scratch scratch = new Scratch();
+  private final List<Run> runs;
+  private byte @Nullable [] encodedSchema;
 
   /** A Parquet parsing action that may throw an IOException. */
   interface Step<T> {
     T run() throws IOException;
   }
 
-  ParquetReader(ByteSource source, Budget memory, Runnable check) {
+  ParquetReader(ByteSource source, Query query) {
+    super(query);
     this.source = source;
-    this.memory = memory;
-    this.check = check;
-    metadata = guarded(() -> readFooter(source, memory));
-    columns = guarded(() -> columns(metadata.schema()));
+    metadata = guarded(() -> FileMetaDataReader.read(new ThriftReader(footer(), query.budget())));
+    FileSchema tree = guarded(() -> tree(metadata.schema()));
+    fields = tree.getRootNode().children();
+    columns = guarded(() -> tree.getColumns().stream().map(ParquetColumn::new).toList());
+    List<String> names = columnNames(fields.stream().map(SchemaNode::name).toList());
     Schema.Builder builder = Schema.builder();
-    columns.forEach(column -> builder.add(column.name(), column.type(), column.isNullable()));
+    for (int i = 0; i < names.size(); i++) {
+      ParquetColumn flat = flat(fields.get(i));
+      boolean isNullable = fields.get(i).repetitionType() == RepetitionType.OPTIONAL;
+      builder.add(names.get(i), flat == null ? Type.TEXT : flat.type(), isNullable);
+    }
     schema = builder.build();
+    runs = guarded(this::runs);
   }
 
   /**
@@ -79,71 +103,169 @@ final class ParquetReader implements TableFile {
     }
   }
 
-  private static FileMetaData readFooter(ByteSource source, Budget memory) throws IOException {
+  private ByteBuffer footer() {
     long end = source.length() - MAGIC.length();
     TableException.checkFormat(
         source.has(0, MAGIC) && source.has(end, MAGIC),
         "not a Parquet file, or one that is encrypted or ends too early");
     int length = source.read(end - 4, 4).getInt();
     TableException.checkFormat(length <= FOOTER_MAX, "the Parquet footer exceeds 64 MiB");
-    return FileMetaDataReader.read(new ThriftReader(source.read(end - 4 - length, length), memory));
+    return source.read(end - 4 - length, length);
   }
 
-  private static List<ParquetColumn> columns(List<SchemaElement> elements) {
-    if (elements.size() - 1 > Schema.COLUMNS_MAX) {
+  /** Checks the size and depth of the schema, whose elements are in preorder, and builds it. */
+  private static FileSchema tree(List<SchemaElement> elements) throws IOException {
+    if (elements.getFirst().numChildren() > Schema.COLUMNS_MAX) {
       throw TableException.invalid("a table has 1 to %d columns", Schema.COLUMNS_MAX);
     }
-    for (SchemaElement element : elements.subList(1, elements.size())) {
-      if (element.isGroup() || element.repetitionType() == RepetitionType.REPEATED) {
+    Deque<Integer> childrenLeft = new ArrayDeque<>(List.of(1));
+    for (SchemaElement element : elements) {
+      if (element.logicalType() instanceof LogicalType.VariantType) {
         throw TableException.invalid(
-            "column '%s' is a list, map or struct, which tables don't have", element.name());
+            "column '%s' is a VARIANT of Parquet, which tables don't have", element.name());
+      }
+      childrenLeft.push(childrenLeft.pop() - 1);
+      if (element.isGroup()) {
+        ParquetChunk.require(element.numChildren() > 0);
+        childrenLeft.push(element.numChildren());
+      }
+      JsonText.checkSchema(childrenLeft.size(), elements.size());
+      while (Objects.equals(childrenLeft.peek(), 0)) {
+        childrenLeft.pop();
       }
     }
+    ParquetChunk.require(childrenLeft.isEmpty());
+    return FileSchema.fromSchemaElements(elements);
+  }
+
+  /** Returns the column of a field, or null if the field is a list, a map or a struct. */
+  private @Nullable ParquetColumn flat(SchemaNode field) {
+    return field instanceof SchemaNode.PrimitiveNode leaf && leaf.maxRepetitionLevel() == 0
+        ? columns.get(leaf.columnIndex())
+        : null;
+  }
+
+  /** Checks the file's row groups, and combines small ones. */
+  private List<Run> runs() {
+    List<Run> all = new ArrayList<>();
+    List<RowGroup> groups = metadata.rowGroups();
+    long entriesLeft = VALUES_PER_BYTE_MAX * source.length();
+    long rows = 0;
+    long rowsBefore = 0;
+    for (int i = 0, from = 0; i < groups.size(); i++) {
+      entriesLeft -= countEntries(groups.get(i), entriesLeft);
+      rows += groups.get(i).numRows();
+      if (rows - rowsBefore >= RUN_ROWS_MIN || i == groups.size() - 1) {
+        all.add(new Run(groups.subList(from, i + 1), rowsBefore, rows - rowsBefore));
+        from = i + 1;
+        rowsBefore = rows;
+      }
+    }
+    // Some early writers left the total at zero.
     TableException.checkFormat(
-        Objects.equals(elements.getFirst().numChildren(), elements.size() - 1),
-        "the Parquet file is damaged");
-    return FileSchema.fromSchemaElements(elements).getColumns().stream()
-        .map(ParquetColumn::new)
-        .toList();
+        rows == metadata.numRows() || metadata.numRows() == 0,
+        "the Parquet file does not have the number of rows that it declares");
+    return all.isEmpty() ? List.of(new Run(groups, 0, 0)) : all;
+  }
+
+  private long countEntries(RowGroup group, long max) {
+    TableException.checkFormat(
+        group.columns().size() == columns.size(), "the Parquet file is damaged");
+    long rows = group.numRows();
+    long total = 0;
+    for (int i = 0; i < columns.size(); i++) {
+      ColumnMetaData chunk = group.columns().get(i).metaData();
+      long entries = chunk.numValues();
+      TableException.checkFormat(
+          rows >= 0 && rows <= Integer.MAX_VALUE && entries <= max - total,
+          "the Parquet file announces too many rows for its size");
+      TableException.checkFormat(
+          chunk.type() == columns.get(i).physicalType()
+              && (columns.get(i).repetitionMax() == 0 ? entries == rows : entries >= rows),
+          "a Parquet column does not match its row group");
+      total += entries;
+    }
+    return total;
   }
 
   @Override
   public Schema schema() {
-    return WideNumbers.narrow(
-        this, schema, columns.stream().<@Nullable WideNumbers>map(ParquetColumn::wide).toList());
+    List<@Nullable WideNumbers> wide = new ArrayList<>();
+    fields.forEach(
+        field -> wide.add(flat(field) instanceof ParquetColumn flat ? flat.wide() : null));
+    return WideNumbers.narrow(this, schema, wide);
   }
 
   @Override
-  public void read(Schema table, Consumer<Rows> to) {
-    long rowsLeft = VALUES_PER_BYTE_MAX * source.length() / columns.size();
-    for (RowGroup group : metadata.rowGroups()) {
-      TableException.checkFormat(
-          group.numRows() >= 0 && group.numRows() <= Math.min(rowsLeft, Integer.MAX_VALUE),
-          "the Parquet file announces too many rows for its size");
-      TableException.checkFormat(
-          group.columns().size() == columns.size(), "the Parquet file is damaged");
-      rowsLeft -= group.numRows();
-    }
-    TableException.checkFormat(
-        metadata.rowGroups().stream().mapToLong(RowGroup::numRows).sum() == metadata.numRows(),
-        "the Parquet file does not have the number of rows that it declares");
-    try (RowAssembler rows = new RowAssembler(schema, table, memory, to)) {
-      for (RowGroup group : metadata.rowGroups()) {
-        Budget pages = memory.child();
-        int size = (int) group.numRows();
-        rows.add(guarded(() -> chunks(group, size, pages)), size);
-        pages.releaseAll();
-      }
-      rows.flush();
-    }
+  public List<Split> splits(Schema table) {
+    return List.copyOf(runs);
   }
 
-  private List<ParquetChunk> chunks(RowGroup group, int size, Budget pages) {
-    return IntStream.range(0, columns.size())
-        .mapToObj(
-            i ->
-                new ParquetChunk(
-                    source, columns.get(i), group.columns().get(i), size, pages, scratch, check))
-        .toList();
+  @Override
+  public Excerpt excerpt(int from, int to) {
+    if (encodedSchema == null) {
+      encodedSchema = guarded(() -> ParquetExcerpt.schema(footer()));
+    }
+    List<RowGroup> groups =
+        runs.subList(from, to).stream().flatMap(run -> run.groups.stream()).toList();
+    return new Excerpt(
+        ParquetExcerpt.of(source, encodedSchema, groups), List.of("FORMAT", "PARQUET"));
+  }
+
+  /**
+   * Adjacent row groups of the file, which become row groups of the table that are equally large.
+   */
+  private final class Run implements Split {
+    private final List<RowGroup> groups;
+    private final long rowsBefore;
+    private final long size;
+
+    Run(List<RowGroup> groups, long rowsBefore, long size) {
+      this.groups = groups;
+      this.rowsBefore = rowsBefore;
+      this.size = size;
+    }
+
+    @Override
+    public long bytes() {
+      return groups.stream().mapToLong(ParquetExcerpt::bytes).sum();
+    }
+
+    @Override
+    public void read(Rows rows, Consumer<Rows> to) {
+      long count = Math.max(1, Math.ceilDiv(size, TABLE_GROUP_ROWS));
+      int groupRows = (int) Math.ceilDiv(size, count * Scratch.ROWS) * Scratch.ROWS;
+      RowAssembler assembler =
+          new RowAssembler(ParquetReader.this, schema, rowsBefore, groupRows, rows, to);
+      Budget pages = query.budget().child();
+      try {
+        for (RowGroup group : groups) {
+          pages.releaseAll();
+          read(group, assembler, pages);
+        }
+        assembler.flush();
+      } finally {
+        pages.releaseAll();
+      }
+    }
+
+    private void read(RowGroup group, RowAssembler to, Budget pages) {
+      List<ParquetChunk> chunks = new ArrayList<>();
+      for (ParquetColumn column : columns) {
+        chunks.add(new ParquetChunk(source, column, group.columns().get(chunks.size()), pages));
+      }
+      List<RowAssembler.Values> readers = new ArrayList<>();
+      for (SchemaNode field : fields) {
+        readers.add(
+            flat(field) == null
+                ? new ParquetNested(field, columns, chunks, pages)
+                : chunks.get(((SchemaNode.PrimitiveNode) field).columnIndex()));
+      }
+      to.add(readers, (int) group.numRows());
+      for (ParquetChunk chunk : chunks) {
+        TableException.checkFormat(
+            !guarded(chunk::hasNext), "a Parquet column does not match its row group");
+      }
+    }
   }
 }

@@ -1,8 +1,6 @@
 package io.hydrion.module.table.format;
 
-import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Column;
-import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.Casts;
@@ -16,30 +14,48 @@ import io.hydrion.module.table.encoding.OpenSegment;
 import java.util.BitSet;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /** Makes row groups of a table from the typed columns of a file. */
-final class RowAssembler implements AutoCloseable {
+final class RowAssembler {
   /** Reads consecutive row ranges from one column of a file. */
   interface Values {
     void read(int start, int n, ColumnBuilder to);
+
+    /** Like {@link #read}, but may return the values as codes of a dictionary instead. */
+    default @Nullable Vector readCoded(int start, int n, ColumnBuilder to) {
+      read(start, n, to);
+      return null;
+    }
   }
 
+  private final TableFile source;
   private final Schema file;
-  private final Budget memory;
   private final Consumer<Rows> to;
   private final Rows rows;
+  private final int groupRows;
   private final int[] targets;
   private final int[] missing;
   private long rowsRead;
 
-  RowAssembler(Schema file, Schema table, Budget memory, Consumer<Rows> to) {
+  /**
+   * @param file the columns that are read
+   * @param rowsBefore the number of the file's rows before the first one that is added
+   * @param groupRows the size of the row groups, except the last
+   */
+  RowAssembler(
+      TableFile source, Schema file, long rowsBefore, int groupRows, Rows rows, Consumer<Rows> to) {
+    this.source = source;
     this.file = file;
-    this.memory = memory.child();
+    this.groupRows = groupRows;
+    this.rows = rows;
     this.to = to;
+    rowsRead = rowsBefore;
     List<String> names = file.columns().stream().map(Column::name).toList();
-    targets = names.stream().mapToInt(table::indexOf).toArray();
-    missing = missing(table, names);
-    rows = new Rows(table, this.memory);
+    targets = names.stream().mapToInt(rows.schema()::indexOf).toArray();
+    missing = missing(rows.schema(), names);
   }
 
   /** The columns of a table that a file lacks, which must be nullable. */
@@ -61,16 +77,20 @@ final class RowAssembler implements AutoCloseable {
   /** Adds rows, with a reader for each column of the file. */
   void add(List<? extends Values> readers, int size) {
     for (int start = 0; start < size; ) {
-      int n = Math.min(size - start, RowGroup.ROWS - rows.size());
-      for (int i = 0; i < targets.length; i++) {
-        read(i, readers.get(i), start, n);
+      int n = Math.min(size - start, groupRows - rows.size());
+      int first = start;
+      IntConsumer read = i -> read(i, readers.get(i), first, n);
+      if (n > Scratch.ROWS) {
+        source.forEach(targets.length, read);
+      } else {
+        IntStream.range(0, targets.length).forEach(read);
       }
       for (int column : missing) {
         ArrowBatch.NULLS.read(start, n, rows.column(column));
       }
       start += n;
       rowsRead += n;
-      if (rows.size() == RowGroup.ROWS) {
+      if (rows.size() == groupRows) {
         flush();
       }
     }
@@ -80,10 +100,15 @@ final class RowAssembler implements AutoCloseable {
     Type type = file.columns().get(i).type();
     ColumnBuilder target = rows.column(targets[i]);
     boolean isConverted = !type.equals(target.type()) && !values.equals(ArrowBatch.NULLS);
-    ColumnBuilder read = isConverted ? new ColumnBuilder(type, memory) : target;
+    ColumnBuilder read = isConverted ? new ColumnBuilder(type, source.query.budget()) : target;
     int first = target.size();
+    Column column = rows.schema().columns().get(targets[i]);
     try {
-      values.read(start, n, read);
+      if (isConverted || first > 0 || column.maxLength() > 0) {
+        values.read(start, n, read);
+      } else if (values.readCoded(start, n, read) instanceof Vector coded) {
+        rows.borrow(targets[i], coded);
+      }
     } catch (TableException e) {
       throw located(e, i, read.size() - (isConverted ? 0 : first));
     }
@@ -95,8 +120,8 @@ final class RowAssembler implements AutoCloseable {
       }
       read.release();
     }
-    Vector added = target.view();
-    if (!rows.schema().columns().get(targets[i]).nullable() && added.nulls() != null) {
+    Vector added = rows.vector(targets[i]);
+    if (!column.nullable() && added.nulls() != null) {
       for (int row = 0; row < n; row++) {
         if (added.isNull(first + row)) {
           throw located(SqlState.NOT_NULL_VIOLATION.error("the column can't be NULL"), i, row);
@@ -149,10 +174,5 @@ final class RowAssembler implements AutoCloseable {
       to.accept(rows);
       rows.clear();
     }
-  }
-
-  @Override
-  public void close() {
-    memory.releaseAll();
   }
 }

@@ -24,6 +24,7 @@ import io.hydrion.util.io.NewerFormatException;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -34,6 +35,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 
 /**
@@ -120,11 +122,6 @@ public final class TableLog {
     public synchronized byte[] toByteArray() {
       return Heap.copy(buf, 0, count);
     }
-
-    synchronized void free() {
-      reset();
-      buf = new byte[0];
-    }
   }
 
   private static int checkLength(long length) {
@@ -209,11 +206,12 @@ public final class TableLog {
    */
   public static final class Insertion {
     private final Query query;
-    private final List<byte[]> groups = new ArrayList<>();
-    private final PartBuffer bytes = new PartBuffer();
-    private final ByteWriter out = new ByteWriter(bytes);
+    private final List<Group> groups = new ArrayList<>();
     private int length = 3 * Integer.BYTES;
     private long rows;
+
+    /** An encoded row group, and the number of bytes that it takes in the record. */
+    public record Group(List<Segment> segments, int length) {}
 
     /** Creates an empty insertion, subject to the query's time and memory limits. */
     public Insertion(Query query) {
@@ -233,39 +231,89 @@ public final class TableLog {
      * @throws TableException for rows that don't fit their schema, or if a limit is exceeded
      */
     public void add(Rows group) {
+      add(encode(group, false));
+    }
+
+    /** Encodes rows for {@link #add(Group)}, on the query's threads. Thread-safe. */
+    public Group encode(Rows group) {
+      return encode(group, group.size() > Scratch.ROWS);
+    }
+
+    private Group encode(Rows group, boolean isParallel) {
       query.check();
       group.check();
-      bytes.reset();
-      try {
-        writeGroup(group, 0, out);
-        out.flush();
-      } catch (IOException e) {
-        throw new UncheckedIOException(e);
+      List<Column> columns = group.schema().columns();
+      Segment[] segments = new Segment[columns.size()];
+      IntConsumer encode =
+          i -> segments[i] = Segment.encode(group.vector(i), columns.get(i).hasDictionary());
+      if (isParallel) {
+        query.forEach(segments.length, encode);
+      } else {
+        IntStream.range(0, segments.length).forEach(encode);
       }
-      length = checkLength((long) length + bytes.size());
-      rows += group.size();
-      // Reserve twice the encoded size, because finish() copies the bytes.
-      query.budget().reserve(2L * bytes.size());
-      groups.add(bytes.toByteArray());
+      return group(List.of(segments));
+    }
+
+    /** Returns the encoded segments of all columns as a group for {@link #add(Group)}. */
+    public Group group(List<Segment> segments) {
+      long[] bytes = {0};
+      write(segments, (from, at, n) -> bytes[0] += n);
+      // Reserve twice the encoded size, because finish() copies the segments into the record.
+      query.budget().reserve(2 * bytes[0]);
+      return new Group(segments, checkLength(bytes[0]));
+    }
+
+    /** Adds a row group that has the columns of the table. */
+    public void add(Group group) {
+      length = checkLength((long) length + group.length);
+      rows += group.segments.getFirst().size();
+      groups.add(group);
     }
 
     public long rows() {
       return rows;
     }
 
-    /**
-     * Returns the encoded change record. This builder cannot be used afterwards: it drops its
-     * buffers, so that they can be garbage collected while the record is decoded.
-     */
-    public byte[] finish() {
-      bytes.free();
+    /** Returns the change record, which shares the segments instead of decoding them again. */
+    public Part finish() {
       byte[] part = Heap.newBytes(length);
       ByteBuffer body = ByteBuffer.wrap(part).order(ByteOrder.LITTLE_ENDIAN);
       int deletedRanges = 0;
       body.putInt(ROWS).putInt(deletedRanges).putInt(groups.size());
-      groups.forEach(body::put);
-      groups.clear();
-      return part;
+      List<List<Segment>> all = groups.stream().map(Group::segments).toList();
+      all.forEach(segments -> write(segments, body::put));
+      return new Part(
+          part, true, table -> all.forEach(group -> table.insert(group.getFirst().size(), group)));
+    }
+
+    /** Receives a range of an array. */
+    private interface Sink {
+      void put(byte[] from, int at, int n);
+    }
+
+    private static void write(List<Segment> group, Sink to) {
+      OutputStream stream =
+          new OutputStream() {
+            @Override
+            public void write(int b) {
+              to.put(new byte[] {(byte) b}, 0, 1);
+            }
+
+            @Override
+            public void write(byte[] from, int at, int n) {
+              to.put(from, at, n);
+            }
+          };
+      ByteWriter out = new ByteWriter(stream, 16 * BUFFER);
+      try {
+        out.write(group.getFirst().size());
+        for (Segment segment : group) {
+          SegmentCodec.write(segment, out);
+        }
+        out.flush();
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
     }
   }
 
@@ -352,17 +400,22 @@ public final class TableLog {
    * group can be freed.
    */
   public static byte[] relocation(RowGroup group, Schema schema, Budget memory) {
-    Rows rows = new Rows(schema, memory);
-    Scratch scratch = new Scratch();
-    for (int from = 0; from < group.size(); from += Scratch.ROWS) {
-      copy(group, from, 0, rows, scratch);
-    }
     return change(
         IntStream.range(0, group.size())
             .filter(row -> !group.isDeleted(row))
             .mapToLong(row -> group.firstRow() + row)
             .toArray(),
-        rows);
+        liveRows(group, schema, memory));
+  }
+
+  /** Copies the rows of a group that are not deleted. */
+  public static Rows liveRows(RowGroup group, Schema schema, Budget memory) {
+    Rows rows = new Rows(schema, memory);
+    Scratch scratch = new Scratch();
+    for (int from = 0; from < group.size(); from += Scratch.ROWS) {
+      copy(group, from, 0, rows, scratch);
+    }
+    return rows;
   }
 
   // ---- reading

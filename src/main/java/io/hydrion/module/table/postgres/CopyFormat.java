@@ -6,6 +6,7 @@ import static io.hydrion.module.table.postgres.PostgresException.NOT_SUPPORTED;
 import io.hydrion.module.table.sql.text.SqlLexer;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
+import java.nio.charset.Charset;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -14,9 +15,16 @@ import java.util.stream.Stream;
  * The options of a COPY (https://www.postgresql.org/docs/15/sql-copy.html).
  *
  * @param nullText stands for NULL; it has one character for each byte
+ * @param encoding UTF-8, or for COPY FROM also an encoding with one byte for each character
  */
 record CopyFormat(
-    Kind kind, boolean hasHeader, char delimiter, char quote, char escape, String nullText) {
+    Kind kind,
+    boolean hasHeader,
+    char delimiter,
+    char quote,
+    char escape,
+    String nullText,
+    Charset encoding) {
   /** The value of the option FORMAT. TEXT has backslash escapes where CSV has quotes. */
   enum Kind {
     TEXT,
@@ -65,7 +73,8 @@ record CopyFormat(
   }
 
   private static CopyFormat of(Map<String, String> options) {
-    option(options, "encoding", "utf8", "utf-?8");
+    String encoding =
+        option(options, "encoding", "utf8", "utf-?8|latin-?[129]|win(dows)?-?125[0-8]");
     Kind kind = Kind.valueOf(Bytes.upper(option(options, "format", "text", "text|csv|binary")));
     boolean isCsv = kind == Kind.CSV;
     boolean hasHeader =
@@ -88,7 +97,14 @@ record CopyFormat(
           INVALID_SETTING, "the delimiter, the quote and the text for NULL must differ");
     }
     return new CopyFormat(
-        kind, hasHeader, delimiter, quote.charAt(0), escape, Bytes.string(Bytes.utf8(nullText)));
+        kind,
+        hasHeader,
+        delimiter,
+        quote.charAt(0),
+        escape,
+        Bytes.string(Bytes.utf8(nullText)),
+        Charset.forName(
+            Bytes.lower(encoding).replace("-", "").replaceFirst("win\\D*", "windows-")));
   }
 
   private static String option(

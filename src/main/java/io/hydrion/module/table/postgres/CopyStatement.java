@@ -13,6 +13,7 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.server.BlockingConnection;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -24,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 final class CopyStatement {
   /** These leave TABLE.LOAD nothing to infer. */
   private static final List<String> LOAD_OPTIONS =
-      List.of("XX", "FORMAT", "CSV", "HEADER", "DELIMITER", ",", "NULL", "");
+      List.of("XX", "FORMAT", "CSV", "HEADER", "DELIMITER", ",", "NULL", "", "STRICT");
 
   private static final Pattern LINE = Pattern.compile("^line (\\d+)");
 
@@ -103,6 +104,9 @@ final class CopyStatement {
     }
     query.checkParameterCount(0);
     CopyFormat format = CopyFormat.parse(in);
+    if (!format.encoding().equals(StandardCharsets.UTF_8)) {
+      throw new PostgresException(NOT_SUPPORTED, "COPY TO writes only the encoding UTF8");
+    }
     try (RowStream rows = session.executor.query(query, List.of(), format.isBinary() ? "b" : "t")) {
       respond('H', rows.columns, format);
       if (format.hasHeader()) {

@@ -6,7 +6,10 @@ import io.hydrion.module.table.data.TimeSettings;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.ValueText;
+import io.hydrion.util.ByteOrderMark;
 import io.hydrion.util.Bytes;
+import java.nio.charset.Charset;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Objects;
 import java.util.regex.MatchResult;
@@ -20,6 +23,7 @@ final class TextCopyDecoder extends CopyDecoder {
 
   private final CopyFormat format;
   private final TimeSettings settings;
+  private Charset encoding;
   private int column;
   private boolean isInQuotes;
   private boolean hasQuotes;
@@ -31,6 +35,7 @@ final class TextCopyDecoder extends CopyDecoder {
     super(columns);
     this.settings = settings;
     this.format = format;
+    encoding = format.encoding();
   }
 
   @Override
@@ -46,7 +51,22 @@ final class TextCopyDecoder extends CopyDecoder {
         isAfterReturn = c == '\r';
       } else {
         field.append(c);
+        if (line == 1 && column == 0 && !hasQuotes && field.length() <= ByteOrderMark.LENGTH_MAX) {
+          skipByteOrderMark();
+        }
       }
+    }
+  }
+
+  private void skipByteOrderMark() {
+    ByteOrderMark mark = ByteOrderMark.of(Bytes.of(field.toString()));
+    if (mark == ByteOrderMark.UTF8) {
+      field.setLength(0);
+      encoding = mark.charset();
+    } else if (mark != null) {
+      throw new PostgresException(
+          PostgresException.NOT_UTF8,
+          "the data are UTF-16: convert them to UTF-8, or use hydrion table load");
     }
   }
 
@@ -88,6 +108,9 @@ final class TextCopyDecoder extends CopyDecoder {
 
   private void endField(boolean endsLine) {
     String text = field.toString();
+    if (!encoding.equals(StandardCharsets.UTF_8)) {
+      text = Bytes.string(Bytes.utf8(new String(Bytes.of(text), encoding)));
+    }
     if (endsLine && column == 0 && !hasQuotes && text.equals(CopyFormat.END_MARKER)) {
       hasEnded = true;
     } else if (line > 1 || !format.hasHeader()) {

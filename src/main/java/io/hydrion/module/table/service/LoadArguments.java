@@ -3,15 +3,21 @@ package io.hydrion.module.table.service;
 import io.hydrion.execution.Request;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.format.CsvOptions;
 import io.hydrion.module.table.format.LoadOptions;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.GivenOptions;
+import io.hydrion.util.Bytes;
+import java.nio.charset.Charset;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.EnumSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The arguments of a TABLE.LOAD with a file. Options may stand before the data, where {@code
@@ -30,7 +36,10 @@ record LoadArguments(int data, boolean replaces, boolean mustExist, LoadOptions 
     String delimiter = null;
     String quote = null;
     Boolean hasHeader = null;
-    long skippedLines = 0;
+    Long skippedLines = null;
+    Charset encoding = null;
+    String decimalMark = null;
+    Set<CsvOptions.Flag> flags = EnumSet.noneOf(CsvOptions.Flag.class);
     List<String> nulls = new ArrayList<>();
     String dateFormat = null;
     Map<String, Type> types = new LinkedHashMap<>();
@@ -58,11 +67,20 @@ record LoadArguments(int data, boolean replaces, boolean mustExist, LoadOptions 
       } else if (request.is(word, "skip")) {
         given.add("skip");
         skippedLines = TableArguments.number(request, at++, 0, Integer.MAX_VALUE);
-      } else if (request.is(word, "null") && nulls.size() <= LoadOptions.NULLS_MAX) {
+      } else if (request.is(word, "null") && nulls.size() <= CsvOptions.NULLS_MAX) {
         nulls.add(value(request, at++));
       } else if (request.is(word, "dateformat")) {
         given.add("dateformat");
         dateFormat = value(request, at++);
+      } else if (request.is(word, "decimal")) {
+        given.add("decimal");
+        decimalMark = value(request, at++);
+      } else if (request.is(word, "encoding")) {
+        given.add("encoding");
+        encoding = LoadOptions.encoding(value(request, at++));
+      } else if (flag(request, word) instanceof CsvOptions.Flag flag) {
+        given.add(Bytes.lower(flag.name()));
+        flags.add(flag);
       } else if (request.is(word, "type") && types.size() < Schema.COLUMNS_MAX) {
         if (types.put(value(request, at), Type.parse(value(request, at + 1))) != null) {
           throw new CommandError("ERR TYPE gives a column two types");
@@ -77,12 +95,21 @@ record LoadArguments(int data, boolean replaces, boolean mustExist, LoadOptions 
     if (data == 0) {
       throw new CommandError(Errors.SYNTAX);
     }
+    CsvOptions csv =
+        new CsvOptions(
+            delimiter, quote, hasHeader, skippedLines, nulls, dateFormat, decimalMark, flags);
     return new LoadArguments(
         data,
         replaces,
         mustExist,
-        new LoadOptions(
-            format, delimiter, quote, hasHeader, skippedLines, nulls, dateFormat, types));
+        new LoadOptions(format, encoding, csv, types, LoadOptions.Syntax.COMMAND));
+  }
+
+  private static CsvOptions.@Nullable Flag flag(Request request, int at) {
+    return Arrays.stream(CsvOptions.Flag.values())
+        .filter(flag -> request.is(at, Bytes.lower(flag.name())))
+        .findFirst()
+        .orElse(null);
   }
 
   private static LoadOptions.Format format(Request request, int at) {

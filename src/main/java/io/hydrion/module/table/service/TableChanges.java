@@ -24,6 +24,7 @@ import io.hydrion.module.table.migration.TableString;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.util.Bytes;
@@ -82,7 +83,7 @@ final class TableChanges {
    * the key.
    */
   private static int keyOf(Request request) {
-    return request.command().hasOneKey() ? 1 : 2;
+    return request.hasFlag(CommandFlags.MOVABLEKEYS) ? 2 : 1;
   }
 
   /** The table at the command's key. */
@@ -257,18 +258,22 @@ final class TableChanges {
    *
    * @param whole the new table, or null if the rows are appended to an existing table through
    *     {@code part}
-   * @param note an optional notice for the user; see {@link TableFile#note}
+   * @param note an optional notice for the user; see {@link TableFile#notes}
    */
   record Loaded(long rows, @Nullable Part part, @Nullable Built whole, @Nullable String note) {
     static Loaded of(Definition table, TableLog.Insertion insertion, boolean isWhole, Query query) {
-      byte[] part = insertion.finish();
-      return isWhole
-          ? new Loaded(insertion.rows(), null, Built.of(table, List.of(part), query::check), null)
-          : new Loaded(insertion.rows(), TableLog.decode(part, table.schema(), 0), null, null);
+      Part part = insertion.finish();
+      if (!isWhole) {
+        return new Loaded(insertion.rows(), part, null, null);
+      }
+      Built empty = Built.of(table, List.of(), query::check);
+      Built whole =
+          new Built(empty.table.with(part), List.of(empty.parts.getFirst(), part.bytes()));
+      return new Loaded(insertion.rows(), null, whole, null);
     }
 
-    Loaded withNote(@Nullable String text) {
-      return new Loaded(rows, part, whole, text);
+    Loaded withNotes(List<String> notes) {
+      return new Loaded(rows, part, whole, notes.isEmpty() ? null : String.join(".\n", notes));
     }
   }
 
@@ -297,14 +302,14 @@ final class TableChanges {
   private static Loaded read(
       ByteSource data, LoadArguments arguments, @Nullable Definition old, Query query) {
     LoadOptions options = arguments.options();
-    TableFile file = TableFile.open(data, options, query.budget(), query::check);
+    TableFile file = TableFile.open(data, options, query);
     Definition definition = old == null ? new Definition(options.schemaFor(file)) : old;
     Schema columns = definition.schema();
     options.checkTypes(columns);
-    TableLog.Insertion insertion =
-        TableLog.Insertion.of(query, rows -> file.read(columns, rows::add));
+    TableLog.Insertion insertion = new TableLog.Insertion(query);
+    file.map(columns, insertion::encode).forEach(insertion::add);
     return Loaded.of(definition, insertion, old == null || arguments.replaces(), query)
-        .withNote(file.note("NULL"));
+        .withNotes(file.notes());
   }
 
   static void finishLoad(Request request, RespWriter out, Loaded loaded, @Nullable Definition old) {

@@ -73,8 +73,8 @@ public final class TableCommands {
 
   private static final String LOAD_OPTIONS =
       " [XX] [DELIMITER delimiter] [QUOTE quote] [HEADER | NOHEADER] [SKIP lines:integer] [NULL"
-          + " text [NULL text ...]] [DATEFORMAT dateformat] [TYPE column type [TYPE column type"
-          + " ...]]";
+          + " text [NULL text ...]] [DATEFORMAT dateformat] [DECIMAL mark] [ENCODING encoding]"
+          + " [PAD] [TRIM] [STRICT] [TYPE column type [TYPE column type ...]]";
 
   /** The default number of rows that TABLE.CURSOR READ returns. */
   private static final long CURSOR_ROWS = 1000;
@@ -188,8 +188,8 @@ public final class TableCommands {
             .run(running::kill),
         row("TABLE.LOAD", -3, "table", SINCE, WRITE | DENYOOM | TOP_LEVEL_ONLY)
             .syntax(
-                "key <<[FORMAT <ARROW | CSV | PARQUET>] data> | <FROM <HASHES | JSON | KEYS |"
-                    + " EVENTS> pattern> | <FROM SERIES condition [condition ...]>> [APPEND |"
+                "key <<[FORMAT <ARROW | CSV | JSONL | PARQUET>] data> | <FROM <HASHES | JSON | KEYS"
+                    + " | EVENTS> pattern> | <FROM SERIES condition [condition ...]>> [APPEND |"
                     + " REPLACE]"
                     + LOAD_OPTIONS)
             .keys(1, 1, 1, "RW INSERT")
@@ -199,6 +199,13 @@ public final class TableCommands {
                     + " table with them.")
             .event("table.load")
             .run(refusing(this::load)),
+        row("TABLE.MERGE", 3, "table", SINCE, WRITE | TOP_LEVEL_ONLY, "destination source")
+            .keys(1, 1, 1, "RW INSERT")
+            .keys(2, 2, 1, "RW ACCESS DELETE")
+            .complexity("O(N), N = rows of the source")
+            .summary("Moves all rows of a table to another one, and deletes it.")
+            .event("table.merge")
+            .run(refusing(new TableMerge(tables)::run)),
         row("TABLE.OPTIMIZE", 2, "table", SINCE, WRITE | TOP_LEVEL_ONLY, "key")
             .keys(1, 1, 1, "RW UPDATE")
             .complexity("O(N), N = rows")

@@ -4,6 +4,8 @@ import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.format.ByteSource;
+import io.hydrion.module.table.format.CsvOptions;
 import io.hydrion.module.table.format.LoadOptions;
 import io.hydrion.tool.ConnectionOptions;
 import io.hydrion.tool.ShellSession;
@@ -13,16 +15,16 @@ import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
-import java.nio.channels.Channels;
-import java.nio.channels.FileChannel;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.zip.GZIPInputStream;
+import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -34,7 +36,7 @@ import picocli.CommandLine.Parameters;
     name = "table",
     sortOptions = false,
     description = {
-      "Loads a CSV, Parquet or Arrow file of any size into a table.",
+      "Loads a CSV, JSON Lines, Parquet or Arrow file of any size into a table.",
       "What the options leave open is inferred from the whole file."
     })
 public final class TableTool extends Tool {
@@ -63,7 +65,7 @@ public final class TableTool extends Tool {
   @Option(names = "--append", description = "add to the rows of an existing table")
   private boolean appends;
 
-  @Option(names = "--format", description = "csv, parquet or arrow")
+  @Option(names = "--format", description = "csv, jsonl, parquet or arrow")
   private LoadOptions.@Nullable Format format;
 
   @Option(names = "--delimiter", description = "a character, or tab")
@@ -76,13 +78,28 @@ public final class TableTool extends Tool {
   private @Nullable Boolean hasHeader;
 
   @Option(names = "--skip", paramLabel = "LINES", description = "lines before the table")
-  private long skippedLines;
+  private @Nullable Long skippedLines;
 
   @Option(names = "--null", paramLabel = "TEXT", description = "a text that means NULL")
   private List<String> nulls = new ArrayList<>();
 
   @Option(names = "--date-format", paramLabel = "PATTERN", description = "such as %%d/%%m/%%Y")
   private @Nullable String dateFormat;
+
+  @Option(names = "--decimal", paramLabel = "MARK", description = "the decimal mark: . or ,")
+  private @Nullable String decimalMark;
+
+  @Option(names = "--encoding", description = "such as windows-1252; default: UTF-8")
+  private @Nullable String encoding;
+
+  @Option(names = "--pad", description = "fields that a line lacks at its end are NULL")
+  private boolean pads;
+
+  @Option(names = "--trim", description = "remove the spaces around values")
+  private boolean trims;
+
+  @Option(names = "--strict", description = "keep rows without values; only plain numbers")
+  private boolean isStrict;
 
   @Option(names = "--type", paramLabel = "COLUMN=TYPE", description = "such as zip=TEXT")
   private Map<String, String> types = new LinkedHashMap<>();
@@ -124,51 +141,50 @@ public final class TableTool extends Tool {
             ? TableUpload.Mode.REPLACE
             : appends ? TableUpload.Mode.APPEND : TableUpload.Mode.CREATE;
     try (ShellSession session = server.open(database);
-        FileChannel channel = open()) {
-      Map<String, Type> parsed = new LinkedHashMap<>();
-      types.forEach((column, type) -> parsed.put(column, Type.parse(type)));
-      LoadOptions options =
-          new LoadOptions(
-              format, delimiter, quote, hasHeader, skippedLines, nulls, dateFormat, parsed);
-      TableUpload upload = new TableUpload(session, name, channel, err);
-      for (Column column : upload.run(options, mode).columns()) {
+        LocalFiles files = new LocalFiles(err)) {
+      TableUpload upload = new TableUpload(session, name, files);
+      // A file is read more than once, so a pipe is first copied.
+      ByteSource source =
+          isStandardInput()
+              ? files.copy(in)
+              : Files.isRegularFile(file)
+                  ? files.open(file)
+                  : files.copy(Files.newInputStream(file));
+      for (Column column : upload.run(source, options(), mode).columns()) {
         out.printf("%-30s %s%n", Printable.line(column.name()), column.type());
       }
       out.println(upload.rows() + " rows loaded into " + name);
-      String note = upload.note();
-      if (note != null) {
-        out.println(Printable.line(note));
-      }
+      upload.notes().forEach(note -> out.println(Printable.line(note)));
       return 0;
     } catch (IOException e) {
       err.println(OsErrors.textWithFile(e));
+    } catch (UncheckedIOException e) {
+      err.println(OsErrors.textWithFile(Objects.requireNonNull(e.getCause())));
     } catch (TableException | NoMemoryException e) {
       err.println(Printable.line(String.valueOf(e.getMessage())));
     }
     return 1;
   }
 
-  /** A file is read twice, so a pipe or a gzip file is first copied to a temporary one. */
-  private FileChannel open() throws IOException {
-    boolean isGzip = file.toString().endsWith(".gz");
-    if (!isStandardInput() && !isGzip && Files.isRegularFile(file)) {
-      return FileChannel.open(file);
+  private LoadOptions options() {
+    Map<String, Type> parsed = new LinkedHashMap<>();
+    types.forEach((column, type) -> parsed.put(column, Type.parse(type)));
+    Set<CsvOptions.Flag> flags = EnumSet.noneOf(CsvOptions.Flag.class);
+    if (pads) {
+      flags.add(CsvOptions.Flag.PAD);
     }
-    try (InputStream raw = isStandardInput() ? in : Files.newInputStream(file);
-        InputStream pipe = isGzip ? new GZIPInputStream(raw) : raw) {
-      FileChannel copy =
-          FileChannel.open(
-              Files.createTempFile("hydrion-table", null),
-              StandardOpenOption.READ,
-              StandardOpenOption.WRITE,
-              StandardOpenOption.DELETE_ON_CLOSE);
-      try {
-        pipe.transferTo(Channels.newOutputStream(copy));
-      } catch (IOException e) {
-        copy.close();
-        throw e;
-      }
-      return copy;
+    if (trims) {
+      flags.add(CsvOptions.Flag.TRIM);
     }
+    if (isStrict) {
+      flags.add(CsvOptions.Flag.STRICT);
+    }
+    return new LoadOptions(
+        format,
+        encoding == null ? null : LoadOptions.encoding(encoding),
+        new CsvOptions(
+            delimiter, quote, hasHeader, skippedLines, nulls, dateFormat, decimalMark, flags),
+        parsed,
+        LoadOptions.Syntax.TOOL);
   }
 }

@@ -7,11 +7,13 @@ import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.cpu.Result;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.format.ArrowWriter;
+import io.hydrion.module.table.format.ByteSource;
 import io.hydrion.module.table.format.LoadOptions;
 import io.hydrion.module.table.format.TableFile;
 import io.hydrion.module.table.format.TableLog;
@@ -22,31 +24,36 @@ import io.hydrion.tool.ShellSession;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.hydrion.util.text.Printable;
+import io.hydrion.util.time.Clock;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.PrintStream;
 import java.io.UncheckedIOException;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Random;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Parses a file on the client as TABLE.LOAD would, and uploads its rows in Arrow batches (decision
- * 145). A new or replacement table is built under a staging key, which expires if the upload is
- * interrupted.
+ * Infers a file's columns on the client as TABLE.LOAD would, and uploads it in pieces (decision
+ * 145). They are collected under a staging key, which expires if the upload is interrupted.
  */
 public final class TableUpload {
-  private static final int PIECE_BYTES = 4 << 20;
+  /** The size of a batch of decoded rows. */
+  private static final int BATCH_BYTES = 4 << 20;
+
+  /** The most bytes of the file that are sent at once. */
+  private static final int EXCERPT_BYTES_MAX = 64 << 20;
+
+  /** An excerpt takes at most this fraction of the server's memory, since its rows take more. */
+  private static final int EXCERPTS_IN_MEMORY = 64;
+
   private static final Duration STAGING = Duration.ofMinutes(10);
 
   /**
@@ -65,18 +72,17 @@ public final class TableUpload {
 
   private final ShellSession session;
   private final String key;
-  private final ProgressFile source;
+  private final LocalFiles files;
   private long rows;
-  private @Nullable String note;
+  private List<String> notes = List.of();
 
   /** The server's reply to INFO memory, or empty if the user may not run INFO. */
   private String memory = "";
 
-  public TableUpload(ShellSession session, String key, FileChannel file, PrintStream progress)
-      throws IOException {
+  public TableUpload(ShellSession session, String key, LocalFiles files) {
     this.session = session;
     this.key = bytes(key);
-    source = new ProgressFile(file, progress);
+    this.files = files;
   }
 
   /** Returns the number of rows that the server has acknowledged. */
@@ -84,13 +90,13 @@ public final class TableUpload {
     return rows;
   }
 
-  /** Returns a notice for the user about the loaded rows, or null if there is none. */
-  public @Nullable String note() {
-    return note;
+  /** See {@link TableFile#notes}. */
+  public List<String> notes() {
+    return notes;
   }
 
   /** Loads the file, and returns the columns of the table. */
-  public Schema run(LoadOptions options, Mode mode) throws IOException {
+  public Schema run(ByteSource source, LoadOptions options, Mode mode) throws IOException {
     try {
       Map<String, Object> old = call("EXISTS", key).equals(0L) ? null : info(key);
       if (old != null && mode == Mode.CREATE) {
@@ -99,28 +105,28 @@ public final class TableUpload {
       if (old == null) {
         refuseView();
       }
-      TableFile file = TableFile.open(source, options, Budget.NONE, () -> {});
-      source.begin("checking");
+      int threads = Runtime.getRuntime().availableProcessors();
+      Query query =
+          new Query(task -> Thread.ofVirtual().start(task), threads, Budget.NONE, Clock.system());
+      TableFile file = TableFile.open(source, options, query, files);
+      files.begin("checking");
       Schema schema = old == null ? options.schemaFor(file) : schema(old);
       options.checkTypes(schema);
       memory = text(session.execute(List.of("INFO", "memory")));
-      boolean appends = old != null && mode == Mode.APPEND;
+      List<TableFile.Split> splits = file.splits(schema);
       if (!memory("maxmemory_policy").matches("|noeviction")) {
         checkSize(file, schema);
-      } else if (appends) {
-        file.read(schema, Rows::check);
       }
-      if (appends) {
-        append(file, schema);
-      } else {
-        create(file, schema, old);
-      }
-      note = file.note("--null");
+      stage(
+          schema,
+          staging -> upload(file, splits, schema, staging),
+          staging -> commit(staging, old, mode));
+      notes = file.notes();
       return schema;
     } catch (UncheckedIOException e) {
       throw e.getCause();
     } finally {
-      source.end();
+      files.end();
     }
   }
 
@@ -137,54 +143,41 @@ public final class TableUpload {
     return line.find() ? line.group(1) : "";
   }
 
+  private long memoryLimit() {
+    String limit = memory("maxmemory_effective");
+    return limit.matches("\\d{1,18}") ? Long.parseLong(limit) : Long.MAX_VALUE;
+  }
+
   /**
    * Checks up front that the table fits into maxmemory. Otherwise, a cache would evict its keys for
    * batch after batch, only to reject the upload in the end.
    */
   private void checkSize(TableFile file, Schema schema) throws IOException {
-    source.begin("measuring");
-    AtomicLong bytes = new AtomicLong();
-    file.read(schema, batch -> bytes.addAndGet(TableLog.insertion(batch).length));
-    String limit = memory("maxmemory_effective");
-    if (limit.matches("\\d{1,18}") && bytes.get() > Long.parseLong(limit)) {
+    files.begin("measuring");
+    long bytes =
+        file.map(schema, batch -> TableLog.insertion(batch).length).stream()
+            .mapToLong(n -> n)
+            .sum();
+    long limit = memoryLimit();
+    if (bytes > limit) {
       throw new IOException(
           "the table would take about %s bytes, and the server holds %s".formatted(bytes, limit));
     }
   }
 
-  private void append(TableFile file, Schema schema) throws IOException {
-    source.begin("loading");
-    try {
-      file.read(schema, batch -> send(batch, key));
-    } catch (UncheckedIOException e) {
-      String reason = Objects.requireNonNull(e.getCause()).getMessage();
-      String doubt = session.isConnected() ? "" : ", and perhaps those of the last command";
-      throw new IOException(reason + "\nthe first " + rows + " rows were appended" + doubt, e);
-    }
-  }
-
-  private void create(TableFile file, Schema schema, @Nullable Map<String, Object> old) {
+  /** Fills a staging table and commits it, or else deletes it. */
+  private void stage(Schema schema, Consumer<String> fill, Consumer<String> commit) {
     String staging = stagingKey();
     call(creation(staging, schema));
     try {
       keepAlive(staging);
-      source.begin("loading");
-      file.read(
-          schema,
-          batch -> {
-            send(batch, staging);
-            keepAlive(staging);
-          });
+      files.begin("loading");
+      fill.accept(staging);
       // Verify the row count, because a failover may have lost the latest writes.
       if (!Long.valueOf(rows).equals(info(staging).get("rows"))) {
         throw failure("the server has lost rows of the unfinished table");
       }
-      call("PERSIST", staging);
-      if (old != null) {
-        replace(staging, old);
-      } else if (call("RENAMENX", staging, key).equals(0L)) {
-        throw failure("the key has been created meanwhile");
-      }
+      commit.accept(staging);
     } catch (UncheckedIOException | TableException | NoMemoryException e) {
       try {
         call("UNLINK", staging);
@@ -192,6 +185,19 @@ public final class TableUpload {
         e.addSuppressed(unreachable);
       }
       throw e;
+    }
+  }
+
+  private void commit(String staging, @Nullable Map<String, Object> old, Mode mode) {
+    if (old != null && mode == Mode.APPEND) {
+      call("TABLE.MERGE", key, staging);
+      return;
+    }
+    call("PERSIST", staging);
+    if (old != null) {
+      replace(staging, old);
+    } else if (call("RENAMENX", staging, key).equals(0L)) {
+      throw failure("the key has been created meanwhile");
     }
   }
 
@@ -246,6 +252,47 @@ public final class TableUpload {
     return words.toArray(String[]::new);
   }
 
+  // ---- rows
+
+  /**
+   * Passes on the file's own bytes where it can, for the server to decode. Otherwise the rows are
+   * decoded here, which takes less of the server's memory, and gives an error its line in the file.
+   */
+  private void upload(TableFile file, List<TableFile.Split> splits, Schema schema, String staging) {
+    long bytesMax = Math.min(EXCERPT_BYTES_MAX, memoryLimit() / EXCERPTS_IN_MEMORY);
+    Rows buffer = new Rows(schema);
+    for (int from = 0, to; from < splits.size(); from = to) {
+      long bytes = splits.get(from).bytes();
+      for (to = from + 1; to < splits.size() && bytes + splits.get(to).bytes() <= bytesMax; to++) {
+        bytes += splits.get(to).bytes();
+      }
+      TableFile.Excerpt excerpt = bytes > bytesMax ? null : file.excerpt(from, to);
+      if (excerpt == null || !tryLoad(excerpt, staging)) {
+        for (TableFile.Split split : splits.subList(from, to)) {
+          split.read(buffer, batch -> send(batch, staging));
+        }
+      }
+    }
+  }
+
+  /** Returns false if the server has refused the excerpt, and so has added no row. */
+  private boolean tryLoad(TableFile.Excerpt excerpt, String staging) {
+    List<String> words = new ArrayList<>(List.of("TABLE.LOAD", staging, "XX"));
+    excerpt.options().forEach(word -> words.add(bytes(word)));
+    Object reply = execute(words, excerpt.file());
+    if (reply instanceof ReplyError error && error.message().matches("(?s)(ERR|OOM) .*")) {
+      return false;
+    }
+    countRows(reply, staging);
+    return true;
+  }
+
+  private void countRows(Object reply, String staging) {
+    // The server's notes are about one piece, and those about the whole file are known here.
+    rows += (Long) (checked(reply) instanceof List<?> withNotes ? withNotes.getFirst() : reply);
+    keepAlive(staging);
+  }
+
   private void send(Rows batch, String to) {
     List<Field> fields = new ArrayList<>();
     List<Vector> columns = new ArrayList<>();
@@ -261,7 +308,7 @@ public final class TableUpload {
         boolean isString = column.type().storage() == Type.Storage.BYTES;
         length += Long.BYTES + (isString ? column.pool().length(row) : 0);
       }
-      if (length >= PIECE_BYTES || row == batch.size() - 1) {
+      if (length >= BATCH_BYTES || row == batch.size() - 1) {
         send(all.slice(start, row + 1 - start), to);
         start = row + 1;
         length = 0;
@@ -276,8 +323,8 @@ public final class TableUpload {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    call("TABLE.LOAD", to, "XX", "FORMAT", "ARROW", stream.toString(StandardCharsets.ISO_8859_1));
-    rows += piece.rows();
+    countRows(
+        execute(List.of("TABLE.LOAD", to, "XX", "FORMAT", "ARROW"), stream.toByteArray()), to);
   }
 
   // ---- replies
@@ -321,12 +368,18 @@ public final class TableUpload {
   }
 
   private Object call(String... words) {
-    Object reply;
+    return checked(execute(List.of(words), null));
+  }
+
+  private Object execute(List<String> words, byte @Nullable [] data) {
     try {
-      reply = session.execute(List.of(words));
+      return session.execute(words, data);
     } catch (IOException e) {
       throw failure(session.address() + ": " + e.getMessage());
     }
+  }
+
+  private static Object checked(Object reply) {
     if (reply instanceof ReplyError error) {
       throw failure(
           error.message().equals(Errors.NO_SUCH_KEY)

@@ -55,7 +55,7 @@ public final class TypedTable<R> {
     ByteArrayOutputStream csv = new ByteArrayOutputStream();
     writeLine(csv, column -> Bytes.utf8(column.name));
     rows.forEach(row -> writeLine(csv, column -> column.encode(row)));
-    byte[][] command = encode(List.of("TABLE.LOAD", key, "XX", "FORMAT", "CSV", ""));
+    byte[][] command = encode(List.of("TABLE.LOAD", key, "XX", "FORMAT", "CSV", "STRICT", ""));
     command[command.length - 1] = csv.toByteArray();
     connection.call(command);
   }

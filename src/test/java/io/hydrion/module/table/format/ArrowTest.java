@@ -35,12 +35,15 @@ import org.apache.arrow.vector.DecimalVector;
 import org.apache.arrow.vector.FieldVector;
 import org.apache.arrow.vector.LargeVarCharVector;
 import org.apache.arrow.vector.SmallIntVector;
+import org.apache.arrow.vector.TimeSecVector;
 import org.apache.arrow.vector.TimeStampNanoVector;
 import org.apache.arrow.vector.UInt4Vector;
 import org.apache.arrow.vector.UInt8Vector;
 import org.apache.arrow.vector.VarCharVector;
 import org.apache.arrow.vector.VectorSchemaRoot;
 import org.apache.arrow.vector.ViewVarCharVector;
+import org.apache.arrow.vector.complex.ListVector;
+import org.apache.arrow.vector.complex.impl.UnionListWriter;
 import org.apache.arrow.vector.compression.CompressionCodec;
 import org.apache.arrow.vector.compression.CompressionUtil.CodecType;
 import org.apache.arrow.vector.compression.NoCompressionCodec;
@@ -206,6 +209,29 @@ class ArrowTest {
         .isEqualTo("u,d\n18446744073709551615,-123.25\n,\n");
   }
 
+  @Test
+  void nestedColumnsAndTimes_areText() throws IOException {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    try (BufferAllocator allocator = new RootAllocator();
+        ListVector lists = ListVector.empty("l", allocator);
+        TimeSecVector times = new TimeSecVector("t", allocator)) {
+      UnionListWriter list = lists.getWriter();
+      list.startList();
+      list.struct().start();
+      list.struct().integer("a").writeInt(7);
+      list.struct().end();
+      list.endList();
+      times.setSafe(1, 3601);
+      VectorSchemaRoot root = VectorSchemaRoot.of(lists, times);
+      root.setRowCount(2);
+      try (ArrowStreamWriter writer = new ArrowStreamWriter(root, null, out)) {
+        writer.writeBatch();
+      }
+    }
+    assertThat(read(out.toByteArray(), TestFiles.open(out.toByteArray()).schema()))
+        .containsExactly(Arrays.asList("[{\"a\":7}]", null), Arrays.asList(null, "01:00:01"));
+  }
+
   /** Returns an Arrow file of two batches, each with dictionary-encoded and plain text columns. */
   private static byte[] fileOfArrow(CodecType type) throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
@@ -361,7 +387,7 @@ class ArrowTest {
     TableLog.Insertion insertion = new TableLog.Insertion(Query.unlimited());
     TestFiles.open(write(table)).read(schema, insertion::add);
     byte[] head = TableLog.definition(new TableLog.Definition(schema));
-    byte[] part = insertion.finish();
+    byte[] part = insertion.finish().bytes();
 
     Table copy = TableLog.read(List.of(head, part), () -> {});
     assertThat(TableTest.all(copy)).isEqualTo(TableTest.all(table));

@@ -8,6 +8,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.zip.GZIPOutputStream;
 import net.jpountz.lz4.LZ4Factory;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -22,6 +23,12 @@ class CompressionTest {
       case BROTLI -> Codec.BROTLI.encode(data);
       case LZ4_FRAME -> Codec.LZ4.encode(data);
       case LZ4_RAW -> LZ4Factory.safeInstance().fastCompressor().compress(data);
+      case LZ4_HADOOP -> {
+        byte[] half = compress(Compression.LZ4_RAW, Arrays.copyOf(data, data.length / 2));
+        ByteBuffer blocks = ByteBuffer.allocate(2 * (8 + half.length));
+        blocks.putInt(data.length / 2).putInt(half.length).put(half);
+        yield blocks.putInt(data.length / 2).putInt(half.length).put(half).array();
+      }
       case GZIP -> {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         try (OutputStream out = new GZIPOutputStream(bytes)) {

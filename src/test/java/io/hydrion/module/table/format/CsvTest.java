@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.memory.Budget;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.RandomTables;
 import io.hydrion.module.table.RowGroup;
+import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.TableTest;
@@ -16,12 +18,15 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.time.Clock;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.time.LocalDate;
+import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -61,27 +66,24 @@ class CsvTest {
   }
 
   @Test
-  void fieldsThatARowLeavesOut_areNull() throws IOException {
+  void fieldsThatARowLeavesOut_areNullOnlyWithPad() throws IOException {
     for (String delimiter : List.of(",", ";", "\t")) {
-      TableFile file = TestFiles.open(Bytes.of("a,b,c\n1,x\n2,y,3\n4".replace(",", delimiter)));
+      byte[] text = Bytes.of("a,b,c\n1,x\n2,y,3\n4".replace(",", delimiter));
+      assertThatThrownBy(() -> TestFiles.csv(TestFiles.open(text)))
+          .hasMessageStartingWith("line 2 has only 2 of 3 fields");
+      TableFile file = padded(text, null);
       assertThat(file.schema().column("c").type()).isEqualTo(Type.I64);
       assertThat(TestFiles.csv(file)).isEqualTo("a,b,c\n1,x,\n2,y,3\n4,,\n");
     }
-    LoadOptions noHeader = new LoadOptions(null, null, null, false, 0, List.of(), null, Map.of());
-    ByteSource rows = ByteSource.of(Bytes.of("1,x\n2,y,3\n"));
-    assertThat(TestFiles.csv(TableFile.open(rows, noHeader, Budget.NONE, () -> {})))
+    assertThat(TestFiles.csv(padded(Bytes.of("1,x\n2,y,3\n"), false)))
         .endsWith("column3\n1,x,\n2,y,3\n");
     Schema required = Schema.builder().column("a", Type.I32).column("b", Type.I32).build();
-    assertThatThrownBy(() -> TestFiles.open(Bytes.of("a,b\n1,2\n3\n")).read(required, any -> {}))
+    assertThatThrownBy(() -> padded(Bytes.of("a,b\n1,2\n3\n"), null).read(required, any -> {}))
         .hasMessage("line 3, column 2 (b): the column can't be NULL");
   }
 
-  @Test
-  void titleAboveTheTable_isNotTakenForItsHeader() {
-    for (String delimiter : List.of(",", ";", "\t")) {
-      byte[] file = Bytes.of("Report\na,b\n1,2\n".replace(",", delimiter));
-      assertThatThrownBy(() -> TestFiles.open(file)).hasMessageContaining("skip it");
-    }
+  private static TableFile padded(byte[] text, @Nullable Boolean hasHeader) {
+    return TestFiles.open(text, hasHeader, CsvOptions.Flag.PAD);
   }
 
   @Test
@@ -157,8 +159,6 @@ class CsvTest {
     assertThat(file.schema().columns())
         .extracting(Column::type)
         .containsExactly(Type.F64, Type.TEXT);
-    assertThat(TestFiles.open(Bytes.of("a\nM\u00fcller\n")).schema().column("a").type())
-        .isEqualTo(Type.BYTES);
   }
 
   @ParameterizedTest
@@ -166,7 +166,7 @@ class CsvTest {
       delimiter = '>',
       textBlock =
           """
-          a;b_1,5;2,5        > a,b_"1,5","2,5"
+          a;b_1,5;2,5        > a,b_1.5,2.5
           a|b_1|x            > a,b_1,x
           a\tb, c_1\tx, y    > a,"b, c"_1,"x, y"
           "a;b",c_"x;y",2    > "a;b",c_"x;y",2
@@ -175,7 +175,8 @@ class CsvTest {
           NA,1_2,3           > column1,column2_,1_2,3
           x,y_z,w            > x,y_z,w
           c,2020,2021_x,1,2  > c,2020,2021_x,1,2
-          c,1950,2010_x,1,2  > column1,column2,column3_c,1950,2010_x,1,2
+          c,1950,2010_x,1,2  > c,1950,2010_x,1,2
+          c,1950_x,2010      > column1,column2_c,1950_x,2010
           2020,2021_1999,    > column1,column2_2020,2021_1999,
           ,a,A,2020_0,1,2,3  > column1,a,A-2,2020_0,1,2,3
           __a,b__1,2__       > a,b_1,2
@@ -185,6 +186,55 @@ class CsvTest {
       assertThat(TestFiles.csv(TestFiles.open(Bytes.utf8(text.replace("_", lineEnd)))))
           .isEqualTo(written.replace('_', '\n').replace('-', '_') + "\n");
     }
+  }
+
+  @Test
+  void fastPath_readsDatesAsTheJdkDoes() {
+    Random random = new Random(TestSeed.get());
+    for (int i = 0; i < 5000; i++) {
+      LocalDate date = LocalDate.ofEpochDay(random.nextLong(Type.DATE.min(), Type.DATE.max() + 1));
+      byte[] text = Bytes.of(date + "T23:59:58");
+      assertThat(PlainValues.day(text, 0, 10)).isEqualTo(date.toEpochDay());
+      assertThat(PlainValues.micros(text, 0, text.length))
+          .isEqualTo(date.atTime(23, 59, 58).toEpochSecond(ZoneOffset.UTC) * 1_000_000);
+    }
+  }
+
+  @Test
+  void chunks_agreeOnTheirTypes_andReportTheFirstError() {
+    String rows = "1;01/02/2024;1.200;NA\n".repeat(RowGroup.ROWS);
+    byte[] text = Bytes.of("a;b;c;d\n" + rows + "2024-01-01;13/02/2024;2,5;-\n" + rows);
+    Query query =
+        new Query(task -> Thread.ofVirtual().start(task), 3, new Budget(), Clock.system());
+    TableFile file = TestFiles.open(text, query);
+    assertThat(file.schema().columns())
+        .extracting(Column::type)
+        .containsExactly(Type.TEXT, Type.DATE, Type.F64, Type.TEXT);
+    assertThat(file.map(file.schema(), group -> group.vector(2).get(0)))
+        .containsExactly(1200.0, 2.5, 1200.0);
+    assertThat(file.notes()).anyMatch(note -> note.contains("'2024-01-01' in line 61442"));
+
+    byte[] wrong = Bytes.of("a,b\n" + "1,x\n".repeat(RowGroup.ROWS - 1) + "y,x\n".repeat(2));
+    assertThatThrownBy(() -> TestFiles.open(wrong, query).map(SCHEMA, Rows::size))
+        .hasMessageStartingWith("line 61441,");
+  }
+
+  @Test
+  void threadsThatLackMemory_leaveTheWorkToOne() {
+    byte[] text = Bytes.of("a,b\n" + "1,x\n".repeat(3 * RowGroup.ROWS));
+    AtomicInteger calls = new AtomicInteger();
+    List<Integer> sizes =
+        TestFiles.open(text)
+            .map(
+                SCHEMA,
+                rows -> {
+                  if (calls.incrementAndGet() == 2) {
+                    throw NoMemoryException.forWork(1);
+                  }
+                  return rows.size();
+                });
+    assertThat(sizes).containsExactly(RowGroup.ROWS, RowGroup.ROWS, RowGroup.ROWS);
+    assertThat(calls).hasValue(4);
   }
 
   @Test
@@ -212,7 +262,9 @@ class CsvTest {
 
   @Test
   void read_startsEachRowGroupEmpty() {
-    List<List<Object>> rows = read("a,b\n" + ",\n".repeat(RowGroup.ROWS) + "1,x\n");
+    byte[] text = Bytes.of("a,b\n" + ",\n".repeat(RowGroup.ROWS) + "1,x\n");
+    TableFile file = TestFiles.open(text, null, CsvOptions.Flag.STRICT);
+    List<List<Object>> rows = TableTest.all(SCHEMA, to -> file.read(SCHEMA, to));
     assertThat(rows).hasSize(RowGroup.ROWS + 1);
     assertThat(rows.getLast()).isEqualTo(row(1L, "x"));
   }

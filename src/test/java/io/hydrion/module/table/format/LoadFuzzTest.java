@@ -35,6 +35,8 @@ class LoadFuzzTest {
     return Stream.of(
         out.toByteArray(),
         Bytes.utf8("\ufeffcTEXT,cI32\r\n\"a \"\"b\"\",\n\",-1.00\r\n,\r\n"),
+        Bytes.of("Sales;\ncF64;cDATE;\n1.200,5;05.01.2026;\n;;\n"),
+        Bytes.of("{\"cI32\": 1, \"cTEXT\": [{}]}\n{\"cF64\": null}\n"),
         Bytes.of("cDECIMAL,cF64,cTIMESTAMP\n1e2,-inf,2026-01-02T03:04:05.678+01:00\n"));
   }
 
@@ -60,7 +62,8 @@ class LoadFuzzTest {
   static Stream<byte[]> parquetSeeds() throws Exception {
     return Stream.of(
         ParquetTest.write(
-            ParquetTest.ALL_TYPES + " FROM range(20) t(i)", "COMPRESSION uncompressed"));
+            ParquetTest.ALL_TYPES + ", [{a: i}] AS l FROM range(20) t(i)",
+            "COMPRESSION uncompressed"));
   }
 
   @MethodSource("parquetSeeds")
@@ -97,7 +100,7 @@ class LoadFuzzTest {
     }
     // Check that the logged form of the rows is readable, since replicas and restarts depend on it.
     byte[] head = TableLog.definition(new TableLog.Definition(schema));
-    Table table = TableLog.read(List.of(head, insertion.finish()), query::check);
+    Table table = TableLog.read(List.of(head, insertion.finish().bytes()), query::check);
     assertThat(table.nextRow()).isEqualTo(insertion.rows());
   }
 }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.TableTest;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -22,6 +23,7 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -84,12 +86,39 @@ class ParquetTest {
       delimiter = '>',
       textBlock =
           """
-          [i]                           > column 'v' is a list, map or struct
-          TIME '10:00'                  > column 'v' is a TIME
+          TIME '10:00:00.25'                            > 10:00:00.25
+          INTERVAL '1 month 2 days 3 hours'             > P1M2DT3H
+          [[1], [], NULL, [NULL, i]]                    > [[1],[],null,[null,2]]
+          {a: [DATE '2026-01-05'], b: {c: 'x"'}, d: 1.5} > {"a":["2026-01-05"],"b":{"c":"x\\""},"d":1.5}
+          MAP {1: {x: 'a'::BLOB}, 2: NULL}              > {"1":{"x":"\\\\x61"},"2":null}
           """)
-  void whatTablesCannotHold_isNamed(String value, String error) throws Exception {
-    byte[] file = write("SELECT " + value + " AS v FROM range(3) t(i)", "FORMAT parquet");
-    assertThatThrownBy(() -> load(file)).hasMessageStartingWith(error);
+  void whatTablesHaveNoTypeFor_isText(String value, String text) throws Exception {
+    TableFile file =
+        TestFiles.open(
+            write(
+                "SELECT IF(i = 2, " + value + ", NULL) AS v, i FROM range(1, 4) t(i)",
+                "FORMAT parquet"));
+    assertThat(TableTest.all(file.schema(), to -> file.read(file.schema(), to)))
+        .containsExactly(Arrays.asList(null, 1L), List.of(text, 2L), Arrays.asList(null, 3L));
+  }
+
+  @Test
+  @Integration
+  void excerpts_haveTheRowsOfTheirFile() throws Exception {
+    String query =
+        "SELECT i, range(i % 3) AS list, NULLIF('s' || IF(i < 90000, i % 5, i), 's1') AS s FROM"
+            + " range(130000) t(i)";
+    TableFile file = TestFiles.open(write(query, "ROW_GROUP_SIZE 16000"));
+    StringBuilder rows = new StringBuilder("i,list,s\n");
+    int splits = file.splits(file.schema()).size();
+    for (int i = 0; i < splits; i++) {
+      byte[] excerpt = Objects.requireNonNull(file.excerpt(i, i + 1)).file();
+      rows.append(TestFiles.csv(TestFiles.open(excerpt)).replace("i,list,s\n", ""));
+    }
+    assertThat(splits).isGreaterThan(1);
+    assertThat(rows.toString().replace("\"", "").replace(",", ", "))
+        .isEqualTo(
+            Bytes.string(write(query, "FORMAT csv, QUOTE '', DELIMITER '|'")).replace("|", ", "));
   }
 
   @ParameterizedTest
@@ -129,7 +158,8 @@ class ParquetTest {
   @Integration
   void lyingLength_neverAllocates(String lie) throws Exception {
     for (String options : List.of("uncompressed, PARQUET_VERSION V2", "snappy")) {
-      byte[] whole = write(ALL_TYPES + " FROM range(5) t(i)", "COMPRESSION " + options);
+      byte[] whole =
+          write(ALL_TYPES + ", [{a: i}] AS l FROM range(5) t(i)", "COMPRESSION " + options);
       for (int at = 0; at + lie.length() <= whole.length; at++) {
         byte[] bytes = whole.clone();
         System.arraycopy(Bytes.of(lie), 0, bytes, at, lie.length());

@@ -116,7 +116,12 @@ final class SqlPort implements AutoCloseable {
     ArrowWriter.write(CpuEngine.execute(new Scan(name, table), Query.unlimited()), rows);
     assertThat(
             CommandTest.run(
-                server.client(), "TABLE.LOAD", name, Bytes.string(rows.toByteArray()), "APPEND"))
+                server.client(),
+                "TABLE.LOAD",
+                name,
+                Bytes.string(rows.toByteArray()),
+                "APPEND",
+                "STRICT"))
         .isEqualTo(table.snapshot().rows());
   }
 

@@ -7,9 +7,11 @@ import io.hydrion.Hydrion;
 import io.hydrion.LocalDeployment;
 import io.hydrion.cli.Main;
 import io.hydrion.config.Config;
+import io.hydrion.module.table.RowGroup;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.UnixPrintStream;
+import io.hydrion.util.Bytes;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -101,7 +103,12 @@ class TableToolTest {
     assertThat(load(LARGE + "007,x\n")).isZero();
 
     assertThat(table()).isEqualTo(LARGE + "007,x\n");
-    assertThat(out.toString(UTF_8)).matches("n +TEXT\nnote +TEXT\n70001 rows loaded into t\n");
+    assertThat(out.toString(UTF_8))
+        .matches(
+            "n +TEXT\n"
+                + "note +TEXT\n"
+                + "70001 rows loaded into t\n"
+                + "column n is TEXT because of '007' in line 140002: --type n=I64 .*\n");
     assertThat(err.toString(UTF_8)).contains("checking: ", "loading: ", " % of 1 MiB");
     assertThat(keys()).isEqualTo(List.of("t"));
     assertThat(run("TTL", "t")).isEqualTo(-1L);
@@ -121,6 +128,7 @@ class TableToolTest {
       for (String key : List.of("a", "b", "{b}x", "a{", "{}b")) {
         int port = cluster.servers().getFirst().port();
         assertThat(runTool(port, "n\n1\n", List.of("-", key))).as("%s", err).isZero();
+        assertThat(runTool(port, "n\n2\n", List.of("-", key, "--append"))).as("%s", err).isZero();
         assertThat(CommandTest.run(cluster.primary(key).client(), "TYPE", key)).isEqualTo("table");
       }
     }
@@ -262,12 +270,31 @@ class TableToolTest {
   }
 
   @Test
-  void appendThatTheServerRefuses_tellsHowFarItGot() throws IOException {
+  void appendThatTheServerRefusesHalfWay_changesNothing() throws IOException {
+    run("CONFIG", "SET", "maxmemory", "128mb"); // so that each row group is sent by itself
     assertThat(load("n,note\n0,x\n")).isZero();
     halfWay = () -> run("CONFIG", "SET", "min-replicas-to-write", "1");
     assertThat(load(LARGE + LARGE.substring(7), "--append")).isOne();
-    long appended = (Long) ((List<?>) server.client().call("TABLE.INFO", "t")).get(1) - 1;
-    assertThat(appended).isPositive();
-    assertThat(err.toString(UTF_8)).endsWith("the first " + appended + " rows were appended\n");
+    assertThat(err.toString(UTF_8)).contains("NOREPLICAS");
+    assertThat(table()).isEqualTo("n,note\n0,x\n");
+  }
+
+  @Test
+  void pieces_areReadAsTheWholeFileIs() throws IOException {
+    run("CONFIG", "SET", "maxmemory", "100mb");
+    String rows = "1.200; 01/02/2024; x;\n".repeat(RowGroup.ROWS);
+    assertThat(load("Sales\nn; day; s;\n" + rows + "2,5; 13/02/2024; y;\n" + rows)).isZero();
+    assertThat(out.toString(UTF_8)).contains("--skip", "--decimal .");
+    String loaded = "1200.0,2024-02-01,x\n".repeat(RowGroup.ROWS);
+    assertThat(table()).isEqualTo("n,day,s\n" + loaded + "2.5,2024-02-13,y\n" + loaded);
+  }
+
+  @Test
+  void encoding_isNamedAsAnOptionOfTheTool() throws IOException {
+    String file = Files.write(directory.resolve("t.csv"), Bytes.of("city\nZürich\n")).toString();
+    assertThat(runTool(server.port(), "", List.of(file))).isOne();
+    assertThat(err.toString(UTF_8)).contains("line 2", "--encoding 'windows-1252'");
+    assertThat(runTool(server.port(), "", List.of(file, "--encoding", "windows-1252"))).isZero();
+    assertThat(table()).isEqualTo(Bytes.string(Bytes.utf8("city\nZürich\n")));
   }
 }

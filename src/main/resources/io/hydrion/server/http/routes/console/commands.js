@@ -21,7 +21,7 @@ const WORD = /"((?:\\.|[^"\\])*)"(?=[ \t]|$)|'((?:\\'|[^'])*)'(?=[ \t]|$)|[^ \t]
 const ESCAPES = {n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07'};
 
 /** Splits a line as redis-cli does: escapes hold only between double quotes. */
-function words(line) {
+export function words(line) {
   return [...utf8(line).matchAll(WORD)].map(([all, double, single]) => {
     if (double === undefined && single === undefined && /^["']/.test(all)) {
       throw new Failure('ERR unbalanced quotes');

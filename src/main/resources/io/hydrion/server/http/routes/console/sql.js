@@ -2,6 +2,7 @@
 import {call, Failure, toMap} from './api.js';
 import {decode, escaped, fromArray, message, preview, unescaped, utf8} from './bytes.js';
 import {Chart} from './chart.js';
+import {words} from './commands.js';
 import {ask} from './dialog.js';
 import {Editor} from './editor.js';
 import {compact, count, counted, nanos, size} from './format.js';
@@ -167,12 +168,16 @@ export function Sql({store, table}) {
   const load = file => file && ask({
     title: `Load ${file.name}`, confirm: 'Load',
     text: `${size(file.size)}. A new table gets the columns of the file; if the table exists, the rows are appended.`,
-    fields: [{label: 'Table', value: utf8(file.name.replace(/\.[^.]*$/, '').replace(/[^\p{L}\p{N}_]/gu, '_'))}],
-    action: async name => {
+    fields: [
+      {label: 'Table', value: utf8(file.name.replace(/\.[^.]*(\.gz)?$/i, '').replace(/[^\p{L}\p{N}_]/gu, '_'))},
+      {label: 'Options', placeholder: 'those of TABLE.LOAD, such as ENCODING windows-1252'},
+    ],
+    action: async (name, options) => {
       if (file.size > FILE_MAX) {
         throw new Failure(`ERR The console takes files of up to ${size(FILE_MAX)}. Use hydrion table load.`);
       }
-      const [rows, note] = [await call(['TABLE.LOAD', name, fromArray(new Uint8Array(await file.arrayBuffer())), 'APPEND'], {store})].flat();
+      const content = fromArray(new Uint8Array(await file.arrayBuffer()));
+      const [rows, note] = [await call(['TABLE.LOAD', name, content, ...words(decode(options))], {store})].flat();
       setState({done: `${escaped(name)} is loaded: ${counted(rows, 'row')}.${note ? ` ${message(note)}.` : ''}`});
       setVersion(last => last + 1);
       choose(name);

@@ -1,0 +1,137 @@
+package io.hydrion.module.table.format;
+
+import io.hydrion.module.table.data.Times;
+import java.time.Month;
+import java.time.Year;
+
+/**
+ * Fast paths for the values that fill most CSV files: short numbers, and dates and times in ISO's
+ * notation. Whatever they do not recognize is left to the general parsers.
+ */
+final class PlainValues {
+  /** The result for a text that is not plain. */
+  static final long NONE = Long.MIN_VALUE;
+
+  /** A {@link #shape} is less than this. */
+  static final int SHAPES = 1 << 10;
+
+  private static final int DIGITS_MAX = 15;
+  private static final int DATE_LENGTH = 10;
+  private static final int TIMESTAMP_LENGTH = 19;
+
+  /** The {@link #shape} of a date, and that of a timestamp. */
+  private static final int DATE = SHAPES - 1;
+
+  private static final int TIMESTAMP = SHAPES - 2;
+
+  private PlainValues() {}
+
+  /**
+   * Classifies a text, such that all texts of a class allow the same types: numbers by their digits
+   * before and after the decimal mark, and by that mark. Returns 0 if the text is not plain.
+   */
+  static int shape(byte[] text, int start, int end) {
+    int first = end - start > 1 && text[start] == '-' ? start + 1 : start;
+    int mark = ColumnProfile.skipDigits(text, first, end);
+    int whole = mark - first;
+    if (whole == 0 || whole > DIGITS_MAX) {
+      return 0;
+    } else if (mark < end && text[mark] == '-') {
+      return day(text, start, end) != NONE
+          ? DATE
+          : micros(text, start, end) != NONE ? TIMESTAMP : 0;
+    }
+    boolean isZero = text[first] == '0';
+    if (mark == end) {
+      return !isZero ? whole : whole == 1 && first == start ? 1 << 9 : 0;
+    }
+    int fraction = end - mark - 1;
+    if ((text[mark] != '.' && text[mark] != ',')
+        || (isZero && whole > 1)
+        || fraction == 0
+        || whole + fraction > DIGITS_MAX
+        || ColumnProfile.skipDigits(text, mark + 1, end) < end) {
+      return 0;
+    }
+    return (isZero ? 0 : whole) | (fraction << 4) | (text[mark] == ',' ? 1 << 8 : 0);
+  }
+
+  /** Reads an integer of up to 18 digits. */
+  static long integer(byte[] text, int start, int end) {
+    int first = text[start] == '-' ? start + 1 : start;
+    long value = first == end || end - first > 18 ? -1 : digits(text, first, end);
+    return value < 0 ? NONE : first > start ? -value : value;
+  }
+
+  /** Returns the number that a range of digits stands for, or -1 if it has another character. */
+  private static long digits(byte[] text, int start, int end) {
+    long value = 0;
+    for (int i = start; i < end; i++) {
+      int digit = text[i] - '0';
+      if (digit < 0 || digit > 9) {
+        return -1;
+      }
+      value = 10 * value + digit;
+    }
+    return value;
+  }
+
+  /** Whether a text is digits with at most one point, after an optional minus. */
+  static boolean isDecimal(byte[] text, int start, int end) {
+    int first = text[start] == '-' ? start + 1 : start;
+    int point = ColumnProfile.skipDigits(text, first, end);
+    return point > first
+        && (point == end
+            || (text[point] == '.' && ColumnProfile.skipDigits(text, point + 1, end) == end));
+  }
+
+  /** Reads a date such as 2026-01-31, as days since 1970. */
+  static long day(byte[] text, int start, int end) {
+    if (end - start != DATE_LENGTH || text[start + 4] != '-' || text[start + 7] != '-') {
+      return NONE;
+    }
+    int century = pair(text, start);
+    int years = pair(text, start + 2);
+    int year = 100 * century + years;
+    int month = pair(text, start + 5);
+    int day = pair(text, start + 8);
+    if ((century | years) < 0
+        || year < 1
+        || month < 1
+        || month > 12
+        || day < 1
+        || (day > 28 && day > Month.of(month).length(Year.isLeap(year)))) {
+      return NONE;
+    }
+    // With years that begin in March, the leap day comes last, and five months have 153 days.
+    int early = (14 - month) / 12;
+    int y = year - early;
+    int dayOfYear = (153 * (month + 12 * early - 3) + 2) / 5 + day - 1;
+    return 365L * y + y / 4 - y / 100 + y / 400 + dayOfYear - 719_468;
+  }
+
+  /** Reads a timestamp such as 2026-01-31 23:59:00, as microseconds since 1970. */
+  static long micros(byte[] text, int start, int end) {
+    int time = start + DATE_LENGTH;
+    if (end - start != TIMESTAMP_LENGTH
+        || (text[time] != ' ' && text[time] != 'T')
+        || text[time + 3] != ':'
+        || text[time + 6] != ':') {
+      return NONE;
+    }
+    long day = day(text, start, time);
+    int hour = pair(text, time + 1);
+    int minute = pair(text, time + 4);
+    int second = pair(text, time + 7);
+    return day == NONE || (hour | minute | second) < 0 || hour > 23 || minute > 59 || second > 59
+        ? NONE
+        : day * Times.DAY_MICROS + ((60L * hour + minute) * 60 + second) * 1_000_000;
+  }
+
+  /** Returns the number that two digits stand for, or -1 if they are no digits. */
+  private static int pair(byte[] text, int at) {
+    int tens = text[at] - '0';
+    int ones = text[at + 1] - '0';
+    return (tens | ones | (9 - tens) | (9 - ones)) < 0 ? -1 : 10 * tens + ones;
+  }
+}
