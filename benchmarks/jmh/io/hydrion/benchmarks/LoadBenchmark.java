@@ -1,33 +1,34 @@
 package io.hydrion.benchmarks;
 
-import java.util.concurrent.ScheduledExecutorService;
-import java.sql.SQLException;
-import java.nio.file.Path;
-import java.net.InetAddress;
-import java.util.function.ToDoubleFunction;
 import io.hydrion.module.table.sql.Tpch;
-import java.io.Writer;
-import java.util.concurrent.atomic.AtomicLong;
 import io.hydrion.util.Bytes;
-import java.util.stream.Collectors;
-import java.io.IOException;
-import java.util.List;
-import java.util.concurrent.Executors;
-import java.util.stream.Stream;
-import org.apache.arrow.flatbuf.TimeUnit;
-import java.nio.file.Files;
-import java.util.ArrayList;
-import java.util.Comparator;
-import java.sql.DriverManager;
-import java.util.Locale;
-import java.net.ServerSocket;
-import java.util.Iterator;
 import io.trino.tpch.LineItem;
 import io.trino.tpch.TpchTable;
+import java.io.IOException;
+import java.io.Writer;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.sql.Connection;
-import java.sql.Statement;
+import java.sql.DriverManager;
 import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.ToDoubleFunction;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import redis.clients.jedis.Jedis;
+
 /**
  * Loads TPC-H's lineitem from Parquet and CSV, by {@code hydrion table load}, by TABLE.LOAD and in
  * DuckDB, each on all cores, and compares the tables. Another client sends PING meanwhile. {@code
@@ -45,7 +46,8 @@ public final class LoadBenchmark {
       SELECT count(*), sum(l_orderkey), sum(l_partkey * l_linenumber),
         sum(CAST(round(l_extendedprice * 100) AS BIGINT)), sum(CAST(round(l_tax * 100) AS BIGINT)),
         min(l_shipdate), max(l_receiptdate), sum(length(l_comment)), sum(length(l_shipinstruct)),
-        count(DISTINCT l_shipmode) FROM t""";
+        count(DISTINCT l_shipmode) FROM t\
+      """;
 
   private final List<String> hydrion =
       List.of(System.getenv().getOrDefault("HYDRION_COMMAND", "./hydrion").split(" "));
@@ -72,7 +74,17 @@ public final class LoadBenchmark {
     try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       port = free.getLocalPort();
     }
-    server = start("server", "--port", "" + port, "--dir", folder.toString(), "--save", "", "--appendonly", "no");
+    server =
+        start(
+            "server",
+            "--port",
+            "" + port,
+            "--dir",
+            folder.toString(),
+            "--save",
+            "",
+            "--appendonly",
+            "no");
   }
 
   public static void main(String[] args) throws Exception {
@@ -81,10 +93,15 @@ public final class LoadBenchmark {
     try (Connection connection = DriverManager.getConnection("jdbc:duckdb:");
         Statement duck = connection.createStatement()) {
       LoadBenchmark benchmark =
-          new LoadBenchmark(Long.parseLong(args[0]), Integer.parseInt(args[1]), Files.createDirectories(folder), duck);
+          new LoadBenchmark(
+              Long.parseLong(args[0]),
+              Integer.parseInt(args[1]),
+              Files.createDirectories(folder),
+              duck);
       try {
         benchmark.generate();
-        System.out.println("| file | loaded by | seconds | times DuckDB's | CPU seconds | slowest PING, ms |");
+        System.out.println(
+            "| file | loaded by | seconds | times DuckDB's | CPU seconds | slowest PING, ms |");
         System.out.println("|---|---|---|---|---|---|");
         benchmark.compare("parquet");
         benchmark.compare("csv");
@@ -119,7 +136,8 @@ public final class LoadBenchmark {
     }
     Path text = folder.resolve("lineitem.tbl");
     try (Writer out = Files.newBufferedWriter(text)) {
-      Iterator<LineItem> items = TpchTable.LINE_ITEM.createGenerator(rows / 5.9e6 + 0.01, 1, 1).iterator();
+      Iterator<LineItem> items =
+          TpchTable.LINE_ITEM.createGenerator(rows / 5.9e6 + 0.01, 1, 1).iterator();
       for (long row = 0; row < rows; row++) {
         out.write(items.next().toLine().replaceFirst("\\|$", "\n"));
       }
@@ -143,7 +161,9 @@ public final class LoadBenchmark {
   }
 
   private void write(long from, long to, String format) throws SQLException {
-    duck.execute("COPY (FROM t WHERE rowid >= %s AND rowid < %s) TO '%s'".formatted(from, to, file(from, to, format)));
+    duck.execute(
+        "COPY (FROM t WHERE rowid >= %s AND rowid < %s) TO '%s'"
+            .formatted(from, to, file(from, to, format)));
   }
 
   private void compare(String format) throws Exception {
@@ -165,7 +185,8 @@ public final class LoadBenchmark {
       Load command =
           () -> {
             for (long from = 0; from < rows; from += PART_ROWS) {
-              byte[] part = Files.readAllBytes(file(from, Math.min(rows, from + PART_ROWS), format));
+              byte[] part =
+                  Files.readAllBytes(file(from, Math.min(rows, from + PART_ROWS), format));
               client.sendCommand(() -> Bytes.of("TABLE.LOAD"), Bytes.of("t"), part);
             }
           };
@@ -184,7 +205,10 @@ public final class LoadBenchmark {
   }
 
   private static void check(Jedis client, List<String> expected) {
-    byte[] csv = (byte[]) client.sendCommand(() -> Bytes.of("TABLE.SQL"), "1", "t", CHECK, "FORMAT", "CSV", "TIMEOUT", "600000");
+    byte[] csv =
+        (byte[])
+            client.sendCommand(
+                () -> Bytes.of("TABLE.SQL"), "1", "t", CHECK, "FORMAT", "CSV", "TIMEOUT", "600000");
     String actual = Bytes.string(csv).lines().toList().getLast();
     if (!actual.equals(String.join(",", expected))) {
       throw new IllegalStateException(actual + " instead of " + expected);
@@ -225,11 +249,16 @@ public final class LoadBenchmark {
           var unused = pings.scheduleWithFixedDelay(ping, 0, 10, TimeUnit.MILLISECONDS);
           load.run();
         }
-        costs.add(new Cost((System.nanoTime() - start) / 1e9, cpuSeconds() - cpu, pingNanosMax.get() / 1e6));
+        costs.add(
+            new Cost(
+                (System.nanoTime() - start) / 1e9, cpuSeconds() - cpu, pingNanosMax.get() / 1e6));
       }
     }
     costs.removeFirst();
-    return new Cost(median(costs, Cost::seconds), median(costs, Cost::cpuSeconds), median(costs, Cost::pingMillis));
+    return new Cost(
+        median(costs, Cost::seconds),
+        median(costs, Cost::cpuSeconds),
+        median(costs, Cost::pingMillis));
   }
 
   private static double median(List<Cost> costs, ToDoubleFunction<Cost> figure) {
@@ -240,7 +269,8 @@ public final class LoadBenchmark {
   private double cpuSeconds() throws IOException {
     long ticks = 0;
     for (long pid : new long[] {ProcessHandle.current().pid(), server.pid()}) {
-      String[] fields = Files.readString(Path.of("/proc/" + pid + "/stat")).split("\\) ")[1].split(" ");
+      String[] fields =
+          Files.readString(Path.of("/proc/" + pid + "/stat")).split("\\) ")[1].split(" ");
       ticks += Stream.of(fields).skip(11).limit(4).mapToLong(Long::parseLong).sum();
     }
     return ticks / 100.0;
@@ -250,6 +280,11 @@ public final class LoadBenchmark {
     System.out.printf(
         Locale.ROOT,
         "| %s | %s | %.2f | %.2f | %.2f | %.0f |%n",
-        format, by, cost.seconds, cost.seconds / theirs.seconds, cost.cpuSeconds, cost.pingMillis);
+        format,
+        by,
+        cost.seconds,
+        cost.seconds / theirs.seconds,
+        cost.cpuSeconds,
+        cost.pingMillis);
   }
 }

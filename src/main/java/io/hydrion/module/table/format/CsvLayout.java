@@ -246,11 +246,12 @@ final class CsvLayout {
     boolean areCells = true;
     for (int i = 0; i < Math.min(lines.size(), TITLE_RECORDS_MAX); i++) {
       Line line = lines.get(i);
+      List<Line> rest = lines.subList(i, lines.size());
       if (i > 0
           && line.filled() > filledMax
           && line.size() >= width - 1
           && line.fields.stream().allMatch(field -> !isData(field) || isYear(field))
-          && (areCells || namesTypedColumn(lines.subList(i, lines.size())))) {
+          && (areCells || namesTypedColumn(rest) || namesYears(rest))) {
         return i;
       }
       filledMax = Math.max(filledMax, line.filled());
@@ -293,6 +294,22 @@ final class CsvLayout {
                     && below(lines, i).anyMatch(this::isData));
   }
 
+  /** Whether the first record has years above other values, and no further data. */
+  private boolean namesYears(List<Line> lines) {
+    int[] data = dataFields(lines.getFirst());
+    return data.length > 0
+        && lines.size() > 1
+        && IntStream.of(data)
+            .allMatch(
+                i ->
+                    isYear(lines.getFirst().field(i))
+                        && below(lines, i).noneMatch(CsvLayout::isYear));
+  }
+
+  private int[] dataFields(Line line) {
+    return IntStream.range(0, line.size()).filter(i -> isData(line.field(i))).toArray();
+  }
+
   private static Stream<Value> below(List<Line> lines, int field) {
     return lines.stream().skip(1).map(line -> line.field(field));
   }
@@ -317,14 +334,8 @@ final class CsvLayout {
         || namesTypedColumn(sample)) {
       return true;
     }
-    int[] data = IntStream.range(0, first.size()).filter(i -> isData(first.field(i))).toArray();
-    boolean isHeader =
-        IntStream.of(data)
-            .allMatch(
-                i ->
-                    isYear(first.field(i))
-                        && sample.size() > 1
-                        && below(sample, i).noneMatch(CsvLayout::isYear));
+    int[] data = dataFields(first);
+    boolean isHeader = data.length == 0 || namesYears(sample);
     if (table == null && data.length > 0) {
       notes.add(
           "line %s, with '%s', is taken as %s: otherwise give %s"

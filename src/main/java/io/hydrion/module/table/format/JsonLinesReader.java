@@ -70,6 +70,10 @@ final class JsonLinesReader extends TableFile implements TableFile.Split {
     final ColumnProfile profile = new ColumnProfile(false, PATTERNS, false);
     boolean hasScalar;
     boolean hasString;
+
+    /** Whether the value that makes it a text is a date, but not in ISO's notation. */
+    boolean hasOtherDate;
+
     FieldProfile.@Nullable Example againstType;
 
     void add(JsonToken kind, CsvScanner.Value value, long line) {
@@ -81,6 +85,7 @@ final class JsonLinesReader extends TableFile implements TableFile.Split {
       profile.add(value);
       if (againstType == null && !profile.mayBeTyped()) {
         againstType = new FieldProfile.Example(value.shown(), line);
+        hasOtherDate = DatePattern.COMMON.stream().anyMatch(pattern -> value.time(pattern) != null);
       }
     }
 
@@ -129,7 +134,9 @@ final class JsonLinesReader extends TableFile implements TableFile.Split {
     for (String name : names) {
       Member member = Objects.requireNonNull(members.get(name));
       schema.nullable(name, member.type());
-      if (member.hasScalar && member.againstType != null && !options.types().containsKey(name)) {
+      if ((member.hasScalar || member.hasOtherDate)
+          && member.againstType != null
+          && !options.types().containsKey(name)) {
         notes.add("column %s is TEXT because of %s".formatted(name, member.againstType));
       }
     }

@@ -16,6 +16,7 @@ import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.plan.Plan.Scan;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.time.Clock;
@@ -201,6 +202,7 @@ class CsvTest {
   }
 
   @Test
+  @Integration
   void chunks_agreeOnTheirTypes_andReportTheFirstError() {
     String rows = "1;01/02/2024;1.200;NA\n".repeat(RowGroup.ROWS);
     byte[] text = Bytes.of("a;b;c;d\n" + rows + "2024-01-01;13/02/2024;2,5;-\n" + rows);

@@ -68,6 +68,8 @@ class SavedFilesTest extends CommandTest {
           Sales__city,qty_Rome,9           >              > city,qty_Rome,9     > SKIP
           `# today_city,land_Rome,Italy`   >              > city,land_Rome,Italy > SKIP
           Sales,_city,qty_Rome,9           > SKIP 0       > Sales,column2_city,qty_Rome,9 > 'qty' in line 2
+          Land;Tons;_land;2024;2025_Peru;1;2 >            > land,2024,2025_Peru,1,2 > begins in line 2
+          {"d": "05.01.2026"}              >              > d_05.01.2026        > d is TEXT
           sep=;_city;qty_Rome;9            >              > city,qty_Rome,9     >
           name,2025_Rome,1_Oslo,2          >              > name,2025_Rome,1_Oslo,2 > NOHEADER
           Rome,1_Oslo,2                    >              > column1,column2_Rome,1_Oslo,2 > give HEADER

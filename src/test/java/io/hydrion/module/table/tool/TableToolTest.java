@@ -280,6 +280,7 @@ class TableToolTest {
   }
 
   @Test
+  @Integration
   void pieces_areReadAsTheWholeFileIs() throws IOException {
     run("CONFIG", "SET", "maxmemory", "100mb");
     String rows = "1.200; 01/02/2024; x;\n".repeat(RowGroup.ROWS);
