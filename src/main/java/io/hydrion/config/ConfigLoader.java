@@ -34,6 +34,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.regex.Matcher;
@@ -301,7 +302,8 @@ final class ConfigLoader {
     Matcher pasted = PASTED.matcher(String.join(" ", line.words()));
     if (pasted.find()) {
       int character = pasted.group().codePointAt(0);
-      return " (the line has a %s, U+%04X)".formatted(Character.getName(character), character);
+      return String.format(
+          Locale.ROOT, " (the line has a %s, U+%04X)", Character.getName(character), character);
     }
     return line.arguments().contains("#") ? " (a comment needs a line of its own)" : "";
   }

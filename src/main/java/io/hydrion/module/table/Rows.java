@@ -40,12 +40,14 @@ public final class Rows {
   }
 
   public int size() {
-    return borrowed[0] instanceof Vector values ? values.size() : columns.getFirst().size();
+    Vector first = borrowed[0];
+    return first != null ? first.size() : columns.getFirst().size();
   }
 
   /** The column at a schema position. All columns must end up with the same length. */
   public ColumnBuilder column(int i) {
-    if (borrowed[i] instanceof Vector values) {
+    Vector values = borrowed[i];
+    if (values != null) {
       borrowed[i] = null;
       columns.get(i).append(values);
     }
@@ -62,7 +64,8 @@ public final class Rows {
 
   /** Returns a view of a column, without copying. */
   public Vector vector(int i) {
-    return borrowed[i] instanceof Vector values ? values : columns.get(i).view();
+    Vector values = borrowed[i];
+    return values != null ? values : columns.get(i).view();
   }
 
   /** Returns views of all columns, without copying. */

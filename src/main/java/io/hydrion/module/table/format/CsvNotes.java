@@ -52,7 +52,8 @@ final class CsvNotes {
   List<String> of(List<@Nullable Column> targets, List<FieldProfile> fields) {
     List<Loaded> columns = new ArrayList<>();
     for (int i = 0; i < targets.size(); i++) {
-      if (targets.get(i) instanceof Column column) {
+      Column column = targets.get(i);
+      if (column != null) {
         columns.add(new Loaded(i, column, fields.get(i)));
       }
     }

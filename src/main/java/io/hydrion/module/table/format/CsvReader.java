@@ -20,6 +20,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -162,7 +163,7 @@ final class CsvReader extends TableFile {
   private static List<FieldProfile> fields(
       Analysis found, List<@Nullable Column> columns, Predicate<Type> kind) {
     return IntStream.range(0, columns.size())
-        .filter(i -> columns.get(i) instanceof Column column && kind.test(column.type()))
+        .filter(i -> Optional.ofNullable(columns.get(i)).map(Column::type).filter(kind).isPresent())
         .mapToObj(found.fields::get)
         .toList();
   }
@@ -198,9 +199,9 @@ final class CsvReader extends TableFile {
     return IntStream.range(0, found.names.size())
         .filter(
             i ->
-                chosen.get(found.names.get(i)) instanceof Type type
-                    ? type.isNumber()
-                    : found.fields.get(i).hasNumbers())
+                Optional.ofNullable(chosen.get(found.names.get(i)))
+                    .map(Type::isNumber)
+                    .orElse(found.fields.get(i).hasNumbers()))
         .mapToObj(found.fields::get)
         .toList();
   }
@@ -373,7 +374,8 @@ final class CsvReader extends TableFile {
     private @Nullable FieldParser[] parsers(Rows rows) {
       @Nullable FieldParser[] parsers = new FieldParser[columns.size()];
       for (int i = 0; i < parsers.length; i++) {
-        if (columns.get(i) instanceof Column column) {
+        Column column = columns.get(i);
+        if (column != null) {
           ColumnBuilder values = rows.column(rows.schema().indexOf(column.name()));
           parsers[i] =
               new FieldParser(column, values, options, mark, found.fields.get(i).datePatterns());

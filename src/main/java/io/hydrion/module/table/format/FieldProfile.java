@@ -141,7 +141,8 @@ final class FieldProfile {
   /** Adds the values of a later part of the file. */
   void add(FieldProfile later) {
     // The later part's first value may not fit these, although it has begun a type of its own.
-    if (later.first instanceof Example example && later.againstPoint != null) {
+    Example example = later.first;
+    if (example != null && later.againstPoint != null) {
       addTyped(CsvScanner.Value.of(Bytes.utf8(example.text)), () -> example);
     }
     withPoint.add(later.withPoint);

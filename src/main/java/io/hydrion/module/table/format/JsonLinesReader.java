@@ -60,7 +60,7 @@ final class JsonLinesReader extends TableFile implements TableFile.Split {
     /** Receives a member that is not null. A string is without its quotes and escapes. */
     void member(String name, JsonToken kind, CsvScanner.Value value, long line);
 
-    default void nullMember(String name) {}
+    void nullMember(String name);
 
     default void endObject(long offset) {}
   }
@@ -194,6 +194,9 @@ final class JsonLinesReader extends TableFile implements TableFile.Split {
       }
       parsers.get(column).append(value);
     }
+
+    @Override
+    public void nullMember(String name) {} // endObject adds the NULL
 
     @Override
     public void endObject(long offset) {

@@ -191,8 +191,10 @@ final class ParquetReader extends TableFile {
   @Override
   public Schema schema() {
     List<@Nullable WideNumbers> wide = new ArrayList<>();
-    fields.forEach(
-        field -> wide.add(flat(field) instanceof ParquetColumn flat ? flat.wide() : null));
+    for (SchemaNode field : fields) {
+      ParquetColumn flat = flat(field);
+      wide.add(flat == null ? null : flat.wide());
+    }
     return WideNumbers.narrow(this, schema, wide);
   }
 

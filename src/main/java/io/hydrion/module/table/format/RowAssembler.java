@@ -106,8 +106,11 @@ final class RowAssembler {
     try {
       if (isConverted || first > 0 || column.maxLength() > 0) {
         values.read(start, n, read);
-      } else if (values.readCoded(start, n, read) instanceof Vector coded) {
-        rows.borrow(targets[i], coded);
+      } else {
+        Vector coded = values.readCoded(start, n, read);
+        if (coded != null) {
+          rows.borrow(targets[i], coded);
+        }
       }
     } catch (TableException e) {
       throw located(e, i, read.size() - (isConverted ? 0 : first));

@@ -23,9 +23,9 @@ import org.jspecify.annotations.Nullable;
  * for one TABLE.LOAD and so adds all or none.
  */
 final class CopyStatement {
-  /** These leave TABLE.LOAD nothing to infer. */
+  /** These leave TABLE.LOAD nothing to infer, and it takes them as STRICT. */
   private static final List<String> LOAD_OPTIONS =
-      List.of("XX", "FORMAT", "CSV", "HEADER", "DELIMITER", ",", "NULL", "", "STRICT");
+      List.of("XX", "FORMAT", "CSV", "HEADER", "DELIMITER", ",", "NULL", "");
 
   private static final Pattern LINE = Pattern.compile("^line (\\d+)");
 

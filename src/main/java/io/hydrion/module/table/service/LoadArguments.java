@@ -46,6 +46,7 @@ record LoadArguments(int data, boolean replaces, boolean mustExist, LoadOptions 
     GivenOptions given = new GivenOptions();
     for (int at = 2; at < request.argc(); ) {
       int word = at++;
+      CsvOptions.Flag flag = flag(request, word);
       if (request.is(word, "append") || request.is(word, "replace")) {
         given.add("append/replace");
         replaces = request.is(word, "replace");
@@ -78,7 +79,7 @@ record LoadArguments(int data, boolean replaces, boolean mustExist, LoadOptions 
       } else if (request.is(word, "encoding")) {
         given.add("encoding");
         encoding = LoadOptions.encoding(value(request, at++));
-      } else if (flag(request, word) instanceof CsvOptions.Flag flag) {
+      } else if (flag != null) {
         given.add(Bytes.lower(flag.name()));
         flags.add(flag);
       } else if (request.is(word, "type") && types.size() < Schema.COLUMNS_MAX) {
@@ -94,6 +95,11 @@ record LoadArguments(int data, boolean replaces, boolean mustExist, LoadOptions 
     }
     if (data == 0) {
       throw new CommandError(Errors.SYNTAX);
+    }
+    // These are the options of COPY. It cannot say STRICT, since it may be forwarded to a node of
+    // an earlier build.
+    if (mustExist && ",".equals(delimiter) && nulls.equals(List.of("")) && decimalMark == null) {
+      flags.add(CsvOptions.Flag.STRICT);
     }
     CsvOptions csv =
         new CsvOptions(
