@@ -111,7 +111,9 @@ final class CsvNotes {
       return Optional.empty();
     } else if (column.column.type().isTime()) {
       // All other formats are either unambiguous, or follow from the values.
-      return options.csv().dateFormat() == null && patterns.getFirst().toString().startsWith("%d.")
+      return options.csv().dateFormat() == null
+              && patterns.getFirst().toString().startsWith("%d.")
+              && first.text().matches("(0?\\d|1[0-2])\\..*")
           ? Optional.of("%s, %s, is read with the day first".formatted(first, column))
           : Optional.empty();
     } else if (!isNewTable

@@ -9,7 +9,6 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.GivenOptions;
 import io.hydrion.util.Bytes;
-import java.nio.charset.Charset;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumSet;
@@ -37,7 +36,7 @@ record LoadArguments(int data, boolean replaces, boolean mustExist, LoadOptions 
     String quote = null;
     Boolean hasHeader = null;
     Long skippedLines = null;
-    Charset encoding = null;
+    String encoding = null;
     String decimalMark = null;
     Set<CsvOptions.Flag> flags = EnumSet.noneOf(CsvOptions.Flag.class);
     List<String> nulls = new ArrayList<>();
@@ -78,7 +77,7 @@ record LoadArguments(int data, boolean replaces, boolean mustExist, LoadOptions 
         decimalMark = value(request, at++);
       } else if (request.is(word, "encoding")) {
         given.add("encoding");
-        encoding = LoadOptions.encoding(value(request, at++));
+        encoding = value(request, at++);
       } else if (flag != null) {
         given.add(Bytes.lower(flag.name()));
         flags.add(flag);
@@ -108,7 +107,12 @@ record LoadArguments(int data, boolean replaces, boolean mustExist, LoadOptions 
         data,
         replaces,
         mustExist,
-        new LoadOptions(format, encoding, csv, types, LoadOptions.Syntax.COMMAND));
+        new LoadOptions(
+            format,
+            encoding == null ? null : LoadOptions.encoding(encoding),
+            csv,
+            types,
+            LoadOptions.Syntax.COMMAND));
   }
 
   private static CsvOptions.@Nullable Flag flag(Request request, int at) {
