@@ -192,6 +192,18 @@ class TableChangesTest extends CommandTest {
   }
 
   @Test
+  void merge_isLoggedWithTheDeletionOfItsSource() {
+    run("TABLE.LOAD", "t", "n\n1\n");
+    run("TABLE.LOAD", "more", "n\n2\n");
+    check(1L, "TABLE.MERGE", "t", "more");
+
+    check("OK", "DEBUG", "LOADAOF");
+
+    check("n\n1\n2\n", "TABLE.QUERY", "1", "t", "FORMAT", "CSV");
+    check(0L, "EXISTS", "more");
+  }
+
+  @Test
   @Integration
   void randomChanges_matchAListModel() throws IOException {
     long seed = TestSeed.get();
