@@ -6,6 +6,8 @@ import io.hydrion.module.table.data.Decimals;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
+import java.math.BigDecimal;
+import java.math.BigInteger;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -119,19 +121,19 @@ final class LongSum extends Accumulator {
   public void finish(int known, ColumnBuilder to) {
     long[] sums = low.reserve(known);
     long[] carried = overflowed ? high.reserve(known) : new long[0];
-    long limit =
-        type.kind() == Type.Kind.DECIMAL ? Decimals.power(Type.MAX_PRECISION) - 1 : Long.MAX_VALUE;
     double unit = Decimals.power(type.scale());
     for (int i = 0; i < known; i++) {
       long count = present.get(i);
       long above = overflowed ? carried[i] : 0;
       if (count == 0) {
         to.appendNull();
+      } else if (to.type().isNumeric()) {
+        BigInteger sum =
+            BigInteger.valueOf(above).shiftLeft(Long.SIZE).add(BigInteger.valueOf(sums[i]));
+        to.appendValue(NumericSums.encode(new BigDecimal(sum, type.scale()), isAverage, count));
       } else if (isAverage) {
         to.append((above * 0x1p64 + sums[i]) / count / unit);
-      } else if (above != 0
-          || sums[i] > limit
-          || sums[i] < -limit - (limit == Long.MAX_VALUE ? 1 : 0)) {
+      } else if (above != 0 || !to.type().holds(sums[i])) {
         throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error(
             "SUM of %s is out of range for %s", type, to.type());
       } else {

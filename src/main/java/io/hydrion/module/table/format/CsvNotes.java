@@ -168,7 +168,7 @@ final class CsvNotes {
           columns.stream().filter(column -> column.values.nullMarkers().contains(marker)).toList();
       List<String> texts =
           seen.stream()
-              .filter(one -> one.column.type().storage() == Type.Storage.BYTES)
+              .filter(one -> one.column.type().isString())
               .map(one -> one.column.name())
               .toList();
       if (!texts.isEmpty() && texts.size() < seen.size()) {

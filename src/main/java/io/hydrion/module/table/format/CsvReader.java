@@ -359,7 +359,7 @@ final class CsvReader extends TableFile {
             }
           }
           for (int column : missing) {
-            rows.column(column).appendNull();
+            rows.appendDefault(column, 1);
           }
           // Charge work for every column, even if the CSV line has fewer fields.
           memory.spend(parsers.length + missing.length);

@@ -59,7 +59,7 @@ final class FieldParser {
     nulls = options.csv().nulls().stream().map(Bytes::utf8).toList();
     nullLengthMax = nulls.stream().mapToInt(text -> text.length).max().orElse(0);
     Type type = column.type();
-    isString = type.storage() == Type.Storage.BYTES;
+    isString = type.isString();
     min = type.min();
     max = type.max();
     if (isString || type.isInteger()) {

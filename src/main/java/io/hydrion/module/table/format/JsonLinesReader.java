@@ -188,15 +188,23 @@ final class JsonLinesReader extends TableFile implements TableFile.Split {
 
     @Override
     public void member(String name, JsonToken kind, CsvScanner.Value value, long line) {
+      parser(name).append(value);
+    }
+
+    @Override
+    public void nullMember(String name) {
+      if (positions.containsKey(name)) {
+        parser(name).appendNull();
+      }
+    }
+
+    private FieldParser parser(String name) {
       int column = positions.computeIfAbsent(name, rows.schema()::indexOf);
       if (rows.column(column).size() > size) {
         throw TableException.value("the object has this member twice");
       }
-      parsers.get(column).append(value);
+      return parsers.get(column);
     }
-
-    @Override
-    public void nullMember(String name) {} // endObject adds the NULL
 
     @Override
     public void endObject(long offset) {
@@ -205,10 +213,10 @@ final class JsonLinesReader extends TableFile implements TableFile.Split {
         Column column = rows.schema().columns().get(i);
         if (rows.column(i).size() > size) {
           continue;
-        } else if (!column.nullable()) {
+        } else if (!column.nullable() && column.defaultValue() == null) {
           throw SqlState.NOT_NULL_VIOLATION.error("column '%s' can't be NULL", column.name());
         }
-        rows.column(i).appendNull();
+        rows.appendDefault(i, 1);
       }
       if (++size == RowGroup.ROWS || offset - batchStart > BATCH_BYTES) {
         flush();

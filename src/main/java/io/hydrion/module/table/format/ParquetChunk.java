@@ -115,7 +115,7 @@ final class ParquetChunk implements RowAssembler.Values {
   }
 
   private void appendRange(int count, ColumnBuilder to) {
-    if (to.type().storage() == Type.Storage.BYTES) {
+    if (to.type().isString()) {
       StringPool pool = values.pool();
       to.append(ByteBuffer.wrap(pool.bytes()), IntBuffer.wrap(pool.offsets()), nextValue, count);
     } else {
@@ -139,7 +139,7 @@ final class ParquetChunk implements RowAssembler.Values {
 
   /** Reads up to {@code n} rows, for as long as they are strings from a small dictionary. */
   private Vector readCodes(int n) throws IOException {
-    boolean isString = column.type().storage() == Type.Storage.BYTES;
+    boolean isString = column.type().isString();
     int[] indexes = {};
     int size = 0;
     StringPool pool = StringPool.EMPTY;

@@ -58,7 +58,7 @@ final class RowAssembler {
     missing = missing(rows.schema(), names);
   }
 
-  /** The columns of a table that a file lacks, which must be nullable. */
+  /** The columns of a table that a file lacks, which must be nullable or have a default. */
   static int[] missing(Schema table, List<String> names) {
     BitSet missing = new BitSet();
     missing.set(0, table.columns().size());
@@ -66,7 +66,7 @@ final class RowAssembler {
     int[] columns = missing.stream().toArray();
     for (int i : columns) {
       Column column = table.columns().get(i);
-      if (!column.nullable()) {
+      if (!column.nullable() && column.defaultValue() == null) {
         throw SqlState.NOT_NULL_VIOLATION.error(
             "column '%s' can't be NULL, and the file lacks it", column.name());
       }
@@ -86,7 +86,7 @@ final class RowAssembler {
         IntStream.range(0, targets.length).forEach(read);
       }
       for (int column : missing) {
-        ArrowBatch.NULLS.read(start, n, rows.column(column));
+        rows.appendDefault(column, n);
       }
       start += n;
       rowsRead += n;

@@ -36,8 +36,8 @@ public abstract class TableFile {
     long bytes();
 
     /**
-     * Reads the rows. Columns are found by their names and converted; those that the file lacks are
-     * NULL.
+     * Reads the rows. Columns are found by their names and converted; those that the file lacks get
+     * their default.
      *
      * @param rows an empty buffer, which is left empty
      * @param to receives up to a row group at a time, which is valid only during the call

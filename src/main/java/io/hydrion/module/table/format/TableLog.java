@@ -54,17 +54,15 @@ public final class TableLog {
    */
 
   /** The format of a definition, and of the whole table that {@link TableCodec} writes after it. */
-  public static final FormatVersion FORMAT = new FormatVersion("table", 1);
+  public static final FormatVersion FORMAT = new FormatVersion("table", 2);
 
   /** The format of a part that deletes and inserts rows. Its version stays below 256. */
-  public static final FormatVersion ROWS_FORMAT = new FormatVersion("table rows", 1);
-
-  private static final int ROWS = ROWS_FORMAT.current();
+  public static final FormatVersion ROWS_FORMAT = new FormatVersion("table rows", 2);
 
   private static final int MAGIC = 0x4c_59_48;
   private static final int MAGIC_BITS = 24;
 
-  static final int DEFINITION = (FORMAT.current() << MAGIC_BITS) | MAGIC;
+  private static final int ROWS = 1;
 
   private static final int BUFFER = 1024;
 
@@ -98,6 +96,14 @@ public final class TableLog {
     public Definition pinned(boolean pinned) {
       return new Definition(schema, indexed, pinned);
     }
+  }
+
+  /**
+   * Returns the oldest version of {@link #FORMAT} that can hold a schema. That one is written, so
+   * that replicas of earlier builds get the tables that they can have.
+   */
+  public static int versionOf(Schema schema) {
+    return schema.hasConstraints() ? 2 : version(schema);
   }
 
   // ---- writing
@@ -143,11 +149,29 @@ public final class TableLog {
     return bytes.toByteArray();
   }
 
+  /**
+   * Returns the lowest version of both formats that has a schema's types, so that older replicas
+   * can follow as long as possible. Version 2 adds I16, and makes NUMERIC exact.
+   */
+  private static int version(Schema schema) {
+    for (Column column : schema.columns()) {
+      if (isOfVersion2(column.type())
+          || column.retyped().stream().anyMatch(old -> isOfVersion2(old.type()))) {
+        return 2;
+      }
+    }
+    return 1;
+  }
+
+  private static boolean isOfVersion2(Type type) {
+    return type.isNumeric() || type.equals(Type.I16);
+  }
+
   /** Encodes a change record that redefines a table's columns. */
   public static byte[] definition(Definition definition) {
     return part(
         out -> {
-          out.write(DEFINITION);
+          out.write(versionOf(definition.schema) << MAGIC_BITS | MAGIC);
           TableCodec.write(definition.schema, out);
           out.write(definition.indexed.size());
           for (int id : new TreeSet<>(definition.indexed)) {
@@ -176,13 +200,55 @@ public final class TableLog {
     rows.check();
     return part(
         out -> {
-          out.write(ROWS);
+          out.write(version(rows.schema()));
           writeRanges(deleted, out);
           out.write((rows.size() + RowGroup.ROWS - 1) / RowGroup.ROWS);
           for (int from = 0; from < rows.size(); from += RowGroup.ROWS) {
             writeGroup(rows, from, out);
           }
         });
+  }
+
+  /**
+   * Encodes a change record that deletes rows, and inserts the live rows of another table with the
+   * same schema.
+   *
+   * @param deleted the row numbers, in ascending order
+   */
+  public static byte[] change(long[] deleted, TableSnapshot inserted, Budget memory) {
+    return part(
+        out -> {
+          out.write(version(inserted.schema()));
+          writeRanges(deleted, out);
+          out.write(inserted.groups().size());
+          for (RowGroup group : inserted.groups()) {
+            memory.check();
+            memory.reserve(2 * group.memoryBytes()); // for the record, and its decoded form
+            writeGroup(group, inserted.schema(), memory.child(), out);
+          }
+        });
+  }
+
+  private static void writeGroup(RowGroup group, Schema schema, Budget memory, ByteWriter out)
+      throws IOException {
+    if (group.live() < group.size()) {
+      writeGroup(liveRows(group, schema, memory), 0, out);
+      memory.releaseAll();
+      return;
+    }
+    out.write(group.size());
+    for (Column column : schema.columns()) {
+      SegmentCodec.write(group.segment(column), out);
+    }
+  }
+
+  private static Rows liveRows(RowGroup group, Schema schema, Budget memory) {
+    Rows rows = new Rows(schema, memory);
+    Scratch scratch = new Scratch();
+    for (int from = 0; from < group.size(); from += Scratch.ROWS) {
+      copy(group, from, 0, rows, scratch);
+    }
+    return rows;
   }
 
   private static void writeGroup(Rows rows, int from, ByteWriter out) throws IOException {
@@ -209,9 +275,10 @@ public final class TableLog {
     private final List<Group> groups = new ArrayList<>();
     private int length = 3 * Integer.BYTES;
     private long rows;
+    private int version = ROWS;
 
     /** An encoded row group, and the number of bytes that it takes in the record. */
-    public record Group(List<Segment> segments, int length) {}
+    public record Group(Schema schema, List<Segment> segments, int length) {}
 
     /** Creates an empty insertion, subject to the query's time and memory limits. */
     public Insertion(Query query) {
@@ -251,23 +318,38 @@ public final class TableLog {
       } else {
         IntStream.range(0, segments.length).forEach(encode);
       }
-      return group(List.of(segments));
+      return group(group.schema(), List.of(segments));
     }
 
-    /** Returns the encoded segments of all columns as a group for {@link #add(Group)}. */
-    public Group group(List<Segment> segments) {
+    private Group group(Schema schema, List<Segment> segments) {
       long[] bytes = {0};
       write(segments, (from, at, n) -> bytes[0] += n);
       // Reserve twice the encoded size, because finish() copies the segments into the record.
       query.budget().reserve(2 * bytes[0]);
-      return new Group(segments, checkLength(bytes[0]));
+      return new Group(schema, segments, checkLength(bytes[0]));
     }
 
     /** Adds a row group that has the columns of the table. */
     public void add(Group group) {
       length = checkLength((long) length + group.length);
       rows += group.segments.getFirst().size();
+      version = version(group.schema);
       groups.add(group);
+    }
+
+    /** Adds the live rows of a table with the same columns. Whole groups keep their encoding. */
+    public void add(TableSnapshot table) {
+      Schema schema = table.schema();
+      for (RowGroup group : table.groups()) {
+        query.check();
+        if (group.live() == group.size()) {
+          add(group(schema, schema.columns().stream().map(group::segment).toList()));
+        } else if (group.live() > 0) {
+          Budget memory = query.budget().child();
+          add(liveRows(group, schema, memory));
+          memory.releaseAll();
+        }
+      }
     }
 
     public long rows() {
@@ -279,7 +361,7 @@ public final class TableLog {
       byte[] part = Heap.newBytes(length);
       ByteBuffer body = ByteBuffer.wrap(part).order(ByteOrder.LITTLE_ENDIAN);
       int deletedRanges = 0;
-      body.putInt(ROWS).putInt(deletedRanges).putInt(groups.size());
+      body.putInt(version).putInt(deletedRanges).putInt(groups.size());
       List<List<Segment>> all = groups.stream().map(Group::segments).toList();
       all.forEach(segments -> write(segments, body::put));
       return new Part(
@@ -408,31 +490,30 @@ public final class TableLog {
         liveRows(group, schema, memory));
   }
 
-  /** Copies the rows of a group that are not deleted. */
-  public static Rows liveRows(RowGroup group, Schema schema, Budget memory) {
-    Rows rows = new Rows(schema, memory);
-    Scratch scratch = new Scratch();
-    for (int from = 0; from < group.size(); from += Scratch.ROWS) {
-      copy(group, from, 0, rows, scratch);
-    }
-    return rows;
-  }
-
   // ---- reading
 
-  /** Reads the first word of a part, and refuses a version that only a later build knows. */
+  /**
+   * Reads the first word of a part, and returns that of rows as in version 1. Refuses a version
+   * that only a later build knows.
+   */
   private static int readKind(ByteReader in) throws IOException {
     int kind = in.readInt();
-    if ((kind & ((1 << MAGIC_BITS) - 1)) == MAGIC) {
+    if (isDefinition(kind)) {
       FORMAT.check(kind >>> MAGIC_BITS);
+
     } else if ((kind >>> Byte.SIZE) == 0) {
       ROWS_FORMAT.check(kind);
+      return Math.min(kind, ROWS);
     }
     return kind;
   }
 
-  static Definition readDefinition(ByteReader in) throws IOException {
-    Schema schema = TableCodec.readSchema(in);
+  private static boolean isDefinition(int kind) {
+    return (kind & ((1 << MAGIC_BITS) - 1)) == MAGIC && kind != MAGIC;
+  }
+
+  private static Definition readDefinition(int kind, ByteReader in) throws IOException {
+    Schema schema = TableCodec.readSchema(kind >>> MAGIC_BITS, in);
     Set<Integer> indexed = new HashSet<>();
     for (int i = in.readInt(0, schema.columns().size()); i > 0; i--) {
       int id = in.readInt();
@@ -451,7 +532,11 @@ public final class TableLog {
    * @param change applies the change, or throws a {@link TableException} if it is invalid for the
    *     table
    */
-  public record Part(byte[] bytes, boolean onlyInserts, Consumer<Successor> change) {}
+  public record Part(byte[] bytes, boolean onlyInserts, Consumer<Successor> change) {
+    public boolean isDefinition() {
+      return TableLog.isDefinition(ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN).getInt());
+    }
+  }
 
   /**
    * Decodes a change record for a table with this schema and at most this many rows.
@@ -462,8 +547,8 @@ public final class TableLog {
     ByteReader in = new ByteReader(new ByteArrayInputStream(bytes));
     try {
       int kind = readKind(in);
-      if (kind == DEFINITION) {
-        Definition definition = readDefinition(in);
+      if (isDefinition(kind)) {
+        Definition definition = readDefinition(kind, in);
         return new Part(bytes, false, table -> define(table, definition));
       }
       TableException.checkFormat(kind == ROWS, "a part is unknown");
@@ -526,8 +611,9 @@ public final class TableLog {
    * Reads a table definition record, and returns a builder for an empty table with that definition.
    */
   static Successor begin(ByteReader in) throws IOException {
-    TableException.checkFormat(readKind(in) == DEFINITION, "its columns are not defined");
-    Definition definition = readDefinition(in);
+    int kind = readKind(in);
+    TableException.checkFormat(isDefinition(kind), "its columns are not defined");
+    Definition definition = readDefinition(kind, in);
     Successor table = Table.empty(definition.schema).next();
     define(table, definition);
     return table;

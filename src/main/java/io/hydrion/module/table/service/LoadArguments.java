@@ -23,14 +23,17 @@ import org.jspecify.annotations.Nullable;
  * redis-cli -x} needs them, and behind it, where a URL's query puts them.
  *
  * @param data the index of the file among the arguments
+ * @param ticket the index of the ticket of a COPY's SQL transaction, or 0
  */
-record LoadArguments(int data, boolean replaces, boolean mustExist, LoadOptions options) {
+record LoadArguments(
+    int data, boolean replaces, boolean mustExist, LoadOptions options, int ticket) {
   private static final int VALUE_LENGTH_MAX = 4 * Schema.NAME_MAX;
 
   static LoadArguments parse(Request request) {
     int data = 0;
     boolean replaces = false;
     boolean mustExist = false;
+    int ticket = 0;
     LoadOptions.Format format = null;
     String delimiter = null;
     String quote = null;
@@ -52,6 +55,9 @@ record LoadArguments(int data, boolean replaces, boolean mustExist, LoadOptions 
       } else if (request.is(word, "xx")) {
         given.add("xx");
         mustExist = true;
+      } else if (request.is(word, "transaction")) {
+        given.add("transaction");
+        ticket = at++;
       } else if (request.is(word, "format")) {
         given.add("format");
         format = format(request, at++);
@@ -112,7 +118,8 @@ record LoadArguments(int data, boolean replaces, boolean mustExist, LoadOptions 
             encoding == null ? null : LoadOptions.encoding(encoding),
             csv,
             types,
-            LoadOptions.Syntax.COMMAND));
+            LoadOptions.Syntax.COMMAND),
+        ticket);
   }
 
   private static CsvOptions.@Nullable Flag flag(Request request, int at) {

@@ -1,17 +1,11 @@
 package io.hydrion.module.table.service;
 
 import io.hydrion.execution.Request;
-import io.hydrion.memory.Budget;
-import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.format.TableLog;
-import io.hydrion.module.table.format.TableLog.Part;
-import io.hydrion.protocol.CommandError;
-import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.store.Entry;
 import java.util.List;
 
 /**
@@ -39,29 +33,21 @@ final class TableMerge {
     tables.await(
         request,
         query,
-        () -> insertion(source, query),
+        () -> TableLog.Insertion.of(query, rows -> rows.add(source.version().snapshot())).finish(),
         (again, to, part) -> {
           TableValue destination = table(again, 1);
           if (!destination.schema().equals(schema) || !table(again, SOURCE).equals(source)) {
             throw TableException.invalid("a table has been changed meanwhile; try again");
           }
           long rows = source.version().liveRows();
-          TableChanges.insert(again, destination, part, rows);
-          Entry entry = again.key(SOURCE);
-          again.db().write(entry);
-          again.db().delete(entry, "del");
-          again.propagation().deletionEffect(SOURCE, true);
+          tables.stored.apply(again, 1, destination, new Workspace.RowChange(part, rows, false));
+          tables.stored.drop(again, SOURCE);
           to.integer(rows);
         });
   }
 
-  private static TableValue table(Request request, int key) {
-    Entry entry = request.key(key);
-    if (!request.db().write(entry)) {
-      TableAccess.refuseView(request, key);
-      throw new CommandError(Errors.NO_SUCH_KEY);
-    }
-    return TableAccess.table(request, entry);
+  private TableValue table(Request request, int key) {
+    return tables.stored.require(request, key, true);
   }
 
   /** Returns what must be equal in both tables, for rows of one to be valid in the other. */
@@ -69,24 +55,13 @@ final class TableMerge {
     return schema.columns().stream()
         .map(
             c ->
-                List.<Object>of(c.name(), c.type(), c.nullable(), c.hasDictionary(), c.maxLength()))
+                List.<Object>of(
+                    c.name(),
+                    c.type(),
+                    c.nullable(),
+                    c.hasDictionary(),
+                    c.maxLength(),
+                    c.isTrimmed()))
         .toList();
-  }
-
-  /** Returns a change that inserts a table's rows. Whole row groups keep their encoding. */
-  private static Part insertion(TableValue source, Query query) {
-    Schema schema = source.schema();
-    TableLog.Insertion insertion = new TableLog.Insertion(query);
-    for (RowGroup group : source.version().snapshot().groups()) {
-      query.check();
-      if (group.live() == group.size()) {
-        insertion.add(insertion.group(schema.columns().stream().map(group::segment).toList()));
-      } else {
-        Budget memory = query.budget().child();
-        insertion.add(TableLog.liveRows(group, schema, memory));
-        memory.releaseAll();
-      }
-    }
-    return insertion.finish();
   }
 }

@@ -11,6 +11,7 @@ import io.hydrion.module.table.data.TimeZones;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Input;
+import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.gpu.GpuEngine.Choice;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.AggregateCall.Kind;
@@ -80,7 +81,11 @@ final class TableStages {
   private record Reduction(Kind kind, boolean distinct, Item of) {
     AggregateCall call(Plan input, ExpressionParser parser) {
       boolean rows = of.text.equals("*");
-      return new AggregateCall(kind, rows ? null : of.of(input, parser), distinct);
+      Expression value = rows ? null : of.of(input, parser);
+      if (value != null && value.type().isDecimal() && (kind == Kind.SUM || kind == Kind.AVG)) {
+        value = Expressions.cast(value, Type.NUMERIC);
+      }
+      return new AggregateCall(kind, value, distinct);
     }
 
     String name() {
@@ -108,6 +113,8 @@ final class TableStages {
   private TableReplies.@Nullable Format format;
   private String columnFormats = "";
   private boolean describes;
+  private int ticketAt;
+  private @Nullable Workspace workspace;
   private boolean explains;
   private boolean analyzes;
   private TimeSettings settings = TimeSettings.DEFAULT;
@@ -220,11 +227,19 @@ final class TableStages {
         Math.min(timeoutMillis, request.settings().get(TableModule.TABLE_QUERY_TIMEOUT_MAX)));
   }
 
+  /** Returns what the command works on. Only the handler may call this. */
+  Workspace workspace(TableService tables) {
+    if (workspace == null) {
+      workspace = tables.workspace(request, ticketAt);
+    }
+    return workspace;
+  }
+
   /**
    * Resolves the views and table functions of the SQL statement. Only the handler may call this.
    */
   SqlScope scope(TableService tables, Query query) {
-    return new SqlScope(tables, request, first == null ? "" : first.text, query);
+    return new SqlScope(tables, workspace(tables), request, first == null ? "" : first.text, query);
   }
 
   /**
@@ -385,6 +400,7 @@ final class TableStages {
                 ? TimeZones.ofSetting(TimeZones.settingName(text()))
                 : settings.zone(),
             accept("datestyle") ? dateOrder() : settings.order());
+    ticketAt = accept("transaction") ? argument() : 0;
     describes = accept("describe");
     first = new Statement(statement, new Parameters(values, types, describes, settings));
   }

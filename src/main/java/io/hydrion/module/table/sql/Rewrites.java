@@ -5,7 +5,6 @@ import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.TimeZones;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.util.Bytes;
-import java.math.BigDecimal;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -50,6 +49,9 @@ final class Rewrites {
 
   /** Rewrites the direct children of a syntax node in place. */
   static void partsOf(SqlNode parent) {
+    if (parent.getKind() == SqlKind.VALUES) {
+      Literals.keepScales((SqlCall) parent);
+    }
     replaceParts(parent, part -> rewrite(part, parent));
   }
 
@@ -109,14 +111,8 @@ final class Rewrites {
     if (node instanceof SqlUnknownLiteral literal) {
       return Literals.time(literal);
     }
-    if (node instanceof SqlNumericLiteral number && !number.isExact()) {
-      // A literal with an exponent is a decimal too.
-      return ScalarFunctions.createCall(
-          "$NUMERIC",
-          position,
-          List.of(
-              SqlLiteral.createCharString(
-                  number.getValueAs(BigDecimal.class).toString(), position)));
+    if (node instanceof SqlNumericLiteral number && Literals.isMisread(number, parent)) {
+      return Literals.hide(number);
     }
     if (parent.getKind() == SqlKind.LIKE
         && node instanceof SqlCharStringLiteral text
@@ -137,9 +133,7 @@ final class Rewrites {
     }
     return switch (call.getKind()) {
       case IN, NOT_IN, SOME, ALL ->
-          call.operand(1) instanceof SqlNodeList list
-              ? inArray(call, list)
-              : parent.getKind() == SqlKind.CAST ? null : Subqueries.hide(call);
+          call.operand(1) instanceof SqlNodeList list ? inArray(call, list) : null;
       case POSIX_REGEX_CASE_SENSITIVE -> regexMatch(call, "");
       case POSIX_REGEX_CASE_INSENSITIVE -> regexMatch(call, "i");
       case TABLESAMPLE -> SampleClauses.expand(call, parent);
@@ -284,6 +278,12 @@ final class Rewrites {
   }
 
   private static @Nullable SqlNode inArray(SqlBasicCall in, SqlNodeList list) {
+    if (list.size() == 1
+        && list.getFirst() instanceof SqlBasicCall array
+        && array.getOperator().getName().equals(PostgresSyntax.ELEMENTS)) {
+      in.setOperand(1, Coercion.asArray(array.getOperandList()));
+      return null;
+    }
     if (list.size() != 1
         || !(list.getFirst() instanceof SqlBasicCall array)
         || !array.getOperator().getName().equals(PostgresSyntax.ARRAY)
@@ -418,8 +418,8 @@ final class Rewrites {
       return Operators.EPOCH_OF_MINUS.createCall(position, ((SqlCall) from).getOperandList());
     }
     return isInterval(from)
-        ? SqlStdOperatorTable.DIVIDE.createCall(
-            position, length(from), SqlLiteral.createExactNumeric("1000000.0", position))
+        ? SqlStdOperatorTable.MULTIPLY.createCall(
+            position, length(from), SqlLiteral.createExactNumeric("0.000001", position))
         : Operators.EXTRACT.createCall(
             position, SqlLiteral.createCharString("EPOCH", position), from);
   }

@@ -5,12 +5,15 @@ import static io.hydrion.tool.ShellSession.bytes;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Column;
+import io.hydrion.module.table.ConstraintWords;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.cpu.Result;
+import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.format.ArrowWriter;
 import io.hydrion.module.table.format.ByteSource;
@@ -249,6 +252,7 @@ public final class TableUpload {
       words.addAll(column.hasDictionary() ? List.of("DICT") : List.of());
       words.addAll(column.nullable() ? List.of("NULL") : List.of());
     }
+    ConstraintWords.of(schema).forEach(word -> words.add(Bytes.string(word)));
     return words.toArray(String[]::new);
   }
 
@@ -297,8 +301,8 @@ public final class TableUpload {
     List<Field> fields = new ArrayList<>();
     List<Vector> columns = new ArrayList<>();
     for (Column column : batch.schema().columns()) {
-      columns.add(batch.column(fields.size()).view());
-      fields.add(new Field(column.name(), column.type()));
+      columns.add(keepingScales(batch.column(fields.size()).view()));
+      fields.add(new Field(column.name(), columns.getLast().type()));
     }
     Result all = new Result(fields, List.of(new Result.Page(batch.size(), columns)));
     int start = 0;
@@ -314,6 +318,20 @@ public final class TableUpload {
         length = 0;
       }
     }
+  }
+
+  /**
+   * Turns a NUMERIC into texts, because Arrow's decimals have one scale for all values, and no NaN.
+   */
+  private static Vector keepingScales(Vector values) {
+    if (!values.type().isNumeric()) {
+      return values;
+    }
+    ColumnBuilder texts = new ColumnBuilder(Type.TEXT, Budget.NONE);
+    for (int row = 0; row < values.size(); row++) {
+      texts.appendValue(values.isNull(row) ? null : ValueText.format(values, row));
+    }
+    return texts.view();
   }
 
   private void send(Result piece, String to) {
@@ -356,6 +374,8 @@ public final class TableUpload {
           coded.contains(name),
           lengths.getOrDefault(name, 0));
     }
+    ConstraintWords.read(
+        list(info.get("constraints")).stream().map(byte[].class::cast).iterator(), schema);
     return schema.build();
   }
 
@@ -382,7 +402,7 @@ public final class TableUpload {
   private static Object checked(Object reply) {
     if (reply instanceof ReplyError error) {
       throw failure(
-          error.message().equals(Errors.NO_SUCH_KEY)
+          error.message().equals(Errors.NO_SUCH_KEY) || error.message().startsWith("ERR relation ")
               ? "the table has been deleted or evicted, or has expired"
               : Printable.line(error.message()));
     }

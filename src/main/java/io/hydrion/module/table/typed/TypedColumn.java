@@ -1,6 +1,5 @@
 package io.hydrion.module.table.typed;
 
-import io.hydrion.module.table.data.Type;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -65,7 +64,7 @@ public sealed class TypedColumn<R, V> {
    */
   String projection() {
     String value = "CAST(" + quoted() + " AS " + type.stored + ")";
-    return type.stored.storage() == Type.Storage.BYTES ? value : "CAST(" + value + " AS TEXT)";
+    return type.stored.isString() ? value : "CAST(" + value + " AS TEXT)";
   }
 
   byte @Nullable [] encode(R row) {

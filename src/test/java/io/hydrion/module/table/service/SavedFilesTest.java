@@ -161,7 +161,7 @@ class SavedFilesTest extends CommandTest {
 
     check("-ERR the tables must have the same columns", "TABLE.MERGE", "t", "other");
     check("-ERR a table can't be merged into itself", "TABLE.MERGE", "t", "t");
-    check("-ERR no such key", "TABLE.MERGE", "none", "more");
+    check("-ERR relation \"none\" does not exist (SQLSTATE 42P01)", "TABLE.MERGE", "none", "more");
     check(2L, "TABLE.MERGE", "t", "more");
 
     assertThat(table()).isEqualTo("n,s_1,a_2,b_4,d");

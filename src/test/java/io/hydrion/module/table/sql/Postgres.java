@@ -16,6 +16,7 @@ import java.io.BufferedReader;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -129,6 +130,11 @@ final class Postgres implements AutoCloseable {
         .start();
   }
 
+  /** Opens another session of PostgreSQL. */
+  Connection connect() throws SQLException {
+    return DriverManager.getConnection(connection.getMetaData().getURL());
+  }
+
   /** Runs a statement in PostgreSQL alone, and returns how many rows it has changed. */
   long change(String sql) throws SQLException {
     try (Statement statement = connection.createStatement()) {
@@ -157,7 +163,7 @@ final class Postgres implements AutoCloseable {
       columns.add(
           Duck.quoted(column.name())
               + " "
-              + (type.kind() == Type.Kind.DECIMAL ? type : PostgresType.of(type).typeName()));
+              + (type.isDecimal() ? type : PostgresType.of(type).typeName()));
     }
     change("DROP TABLE IF EXISTS " + name + "; CREATE TABLE " + name + columns);
     ByteArrayOutputStream csv = new ByteArrayOutputStream();
@@ -237,7 +243,10 @@ final class Postgres implements AutoCloseable {
               ? row.getObject(column, OffsetDateTime.class).toInstant()
               : row.getObject(column, LocalDateTime.class);
       case byte[] bytes -> HexFormat.of().formatHex(bytes);
-      // Decimals differ in their precision. The factor moves round numbers off the edges of
+      case BigDecimal number -> number.toPlainString();
+      case Integer number -> number.toString();
+      case Long number -> number.toString();
+      // Floats may differ in their last digits. The factor moves round numbers off the edges of
       // rounding.
       case Number number -> {
         double value = number.doubleValue();

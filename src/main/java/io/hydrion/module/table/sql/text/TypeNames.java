@@ -14,6 +14,7 @@ public final class TypeNames {
       Pattern.compile("(VARCHAR|(VAR)?BINARY|TEXT)\\(\\d+\\)|TIMESTAMP(TZ)?\\(6\\)|FLOAT\\(53\\)");
 
   private static final Pattern LIMITED = Pattern.compile("VARCHAR\\((\\d{1,9})\\)");
+  private static final Pattern FIXED = Pattern.compile("CHAR(?:ACTER)?(?:\\(([1-9]\\d{0,8})\\))?");
 
   private TypeNames() {}
 
@@ -24,7 +25,8 @@ public final class TypeNames {
   public static @Nullable Type find(String name) {
     return switch (name) {
       case "BOOL", "BOOLEAN" -> Type.BOOL;
-      case "I32", "TINYINT", "SMALLINT", "INT", "INTEGER", "INT2", "INT4" -> Type.I32;
+      case "I16", "SMALLINT", "INT2" -> Type.I16;
+      case "I32", "TINYINT", "INT", "INTEGER", "INT4" -> Type.I32;
       case "I64", "BIGINT", "INT8" -> Type.I64;
       case "F32", "REAL", "FLOAT4" -> Type.F32;
       case "F64", "FLOAT", "DOUBLE", "FLOAT8" -> Type.F64;
@@ -64,7 +66,7 @@ public final class TypeNames {
   static @Nullable Type of(String written) {
     if (isDecimal(written)) {
       String digits = written.substring("DECIMAL".length());
-      return digits.isEmpty() ? null : Type.parse("DECIMAL" + digits);
+      return digits.isEmpty() ? Type.NUMERIC : Type.parse("DECIMAL" + digits);
     }
     return find(
         SIZED.matcher(written).matches() ? written.substring(0, written.indexOf('(')) : written);
@@ -85,17 +87,20 @@ public final class TypeNames {
     return limited.matches() ? Integer.parseInt(limited.group(1)) : 0;
   }
 
+  /** Returns the n in a CHAR(n) from {@link #read}, or 0 for any other type. */
+  static int fixedLength(String written) {
+    Matcher fixed = FIXED.matcher(written);
+    return !fixed.matches() ? 0 : fixed.group(1) == null ? 1 : Integer.parseInt(fixed.group(1));
+  }
+
   /** Like {@link #parse}, for a result of {@link #read}. */
   static Type ofColumn(String written) {
-    if (written.equals("NUMERIC") || written.equals("DECIMAL")) {
-      throw SqlState.FEATURE_NOT_SUPPORTED.error(
-          "a NUMERIC column needs its digits, as in NUMERIC(18,6); or use DOUBLE PRECISION");
-    }
+
     Type type = of(written);
     if (type == null) {
       throw SqlState.FEATURE_NOT_SUPPORTED.error(
-          "unknown type '%s': there are BOOLEAN, INTEGER, BIGINT, REAL, DOUBLE, DECIMAL(p,s), DATE,"
-              + " TIMESTAMP, TIMESTAMPTZ, TEXT, VARCHAR(n), BYTEA",
+          "unknown type '%s': there are BOOLEAN, SMALLINT, INTEGER, BIGINT, REAL, DOUBLE, NUMERIC,"
+              + " NUMERIC(p,s), DATE, TIMESTAMP, TIMESTAMPTZ, TEXT, VARCHAR(n), CHAR(n), BYTEA",
           Printable.abbreviate(written, 64));
     }
     return type;
