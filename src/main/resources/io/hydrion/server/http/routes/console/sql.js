@@ -1,6 +1,7 @@
 // SQL with a grid, a chart and the plan, and the loading of files.
 import {call, Failure, toMap, withDoubt} from './api.js';
 import {decode, escaped, fromArray, message, preview, unescaped, utf8} from './bytes.js';
+import {words} from './commands.js';
 import {ask} from './dialog.js';
 import {Editor} from './editor.js';
 import {count, counted, nanos, size} from './format.js';
@@ -105,12 +106,16 @@ export function Sql({store, table}) {
   const load = file => file && ask({
     title: `Load ${file.name}`, confirm: 'Load',
     text: `${size(file.size)}. A new table gets the columns of the file; if the table exists, the rows are appended.`,
-    fields: [{label: 'Table', value: utf8(file.name.replace(/\.[^.]*$/, '').replace(/[^\p{L}\p{N}_]/gu, '_'))}],
-    action: async name => {
+    fields: [
+      {label: 'Table', value: utf8(file.name.replace(/\.[^.]*(\.gz)?$/i, '').replace(/[^\p{L}\p{N}_]/gu, '_'))},
+      {label: 'Options', placeholder: 'those of TABLE.LOAD, such as ENCODING windows-1252'},
+    ],
+    action: async (name, options) => {
       if (file.size > FILE_MAX) {
         throw new Failure(`ERR The console takes files of up to ${size(FILE_MAX)}. Use hydrion table load.`);
       }
-      const [rows, note] = [await call(['TABLE.LOAD', name, fromArray(new Uint8Array(await file.arrayBuffer())), 'APPEND'], {store})].flat();
+      const content = fromArray(new Uint8Array(await file.arrayBuffer()));
+      const [rows, note] = [await call(['TABLE.LOAD', name, content, ...words(decode(options))], {store})].flat();
       setState({done: `${escaped(name)} is loaded: ${counted(rows, 'row')}.${note ? ` ${message(note)}.` : ''}`});
       choose(name);
     },
