@@ -158,7 +158,7 @@ SELECT substring(b FROM 1) FROM t -- refused
 SELECT x'1f' -- refused
 SELECT N'a ' = 'a' -- refused
 SELECT regexp_matches('abc', 'b') -- refused
-SELECT 'a'::char(3) = 'a  ' -- refused
+SELECT 'a'::char(3) = 'a  '
 SELECT 'a' || chr(0) -- refused
 
 -- Times

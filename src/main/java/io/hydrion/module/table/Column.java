@@ -1,5 +1,6 @@
 package io.hydrion.module.table;
 
+import io.hydrion.module.table.data.CharType;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import java.util.List;
@@ -11,7 +12,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param id stays the same when the column is renamed or retyped, and is never reused
  * @param hasDictionary whether its strings get a dictionary even where they rarely repeat
- * @param maxLength the most characters that a new value of a TEXT may have, or 0 for any number
+ * @param maxLength the most characters that a new value of a TEXT may have, or 0 for any number. In
+ *     a view, -1 stands for {@link CharType#RAGGED}.
  * @param added the first version of the schema that has it
  * @param initial the value for rows that predate the column, as returned by {@code Vector.get}
  * @param retyped the types it had before, the oldest first
@@ -73,6 +75,11 @@ public record Column(
         retyped,
         trims,
         otherwise);
+  }
+
+  /** Returns what SQL takes a trimmed column for, or null for any other. */
+  public @Nullable CharType charType() {
+    return isTrimmed ? new CharType(maxLength) : null;
   }
 
   /** Returns {@link #defaultValue} as the only value of a vector. */

@@ -4,6 +4,7 @@ import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.plan.Field;
+import io.hydrion.module.table.plan.Plan;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -29,6 +30,11 @@ public record Result(List<Field> fields, List<Page> pages) {
     }
     return new Result(
         fields, List.of(new Page(size, columns.stream().map(ColumnBuilder::view).toList())));
+  }
+
+  /** Returns these rows with the columns of their plan, whose CHAR types the engines drop. */
+  public Result as(Plan plan) {
+    return new Result(plan.fields(), pages);
   }
 
   public long rows() {

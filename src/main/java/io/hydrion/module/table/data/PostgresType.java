@@ -5,8 +5,8 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The PostgreSQL types that the PostgreSQL port knows. Results use one for each {@link Type.Kind};
- * the others are accepted as parameters.
+ * The PostgreSQL types that the PostgreSQL port knows. Results use one for each {@link Type.Kind},
+ * and BPCHAR for a {@link CharType}. The others are accepted as parameters.
  */
 public enum PostgresType {
   BOOL(16, 1000, 1, Type.Kind.BOOL),
@@ -81,6 +81,11 @@ public enum PostgresType {
   /** Returns a column's {@code atttypmod}: the precision and scale of a decimal, or else -1. */
   public static int modifier(Type type) {
     return type.precision() > 0 ? (type.precision() << 16 | type.scale()) + MODIFIER_OFFSET : -1;
+  }
+
+  /** Returns the {@code atttypmod} of a {@code bpchar}. */
+  public static int modifier(CharType type) {
+    return type.length() > 0 ? type.length() + MODIFIER_OFFSET : -1;
   }
 
   public int oid() {

@@ -5,6 +5,7 @@ import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.cpu.Result;
+import io.hydrion.module.table.data.CharType;
 import io.hydrion.module.table.data.Decimals;
 import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.StringPool;
@@ -12,8 +13,10 @@ import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.TimeZones;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Utf8;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.plan.Field;
 import io.hydrion.util.Bytes;
 import java.math.BigDecimal;
 import java.nio.ByteBuffer;
@@ -90,7 +93,7 @@ public final class PostgresWriter implements AutoCloseable {
           return rows;
         }
         budget.spend(isBinary.length);
-        writeRow(page.columns(), row);
+        writeRow(result.fields(), page.columns(), row);
         rows++;
       }
       first += page.size();
@@ -107,7 +110,7 @@ public final class PostgresWriter implements AutoCloseable {
     return out.position();
   }
 
-  private void writeRow(List<Vector> columns, int row) {
+  private void writeRow(List<Field> fields, List<Vector> columns, int row) {
     ensure(VALUE_BYTES_MAX);
     int rowStart = out.put((byte) 'D').position();
     out.putInt(0).putShort((short) isBinary.length);
@@ -121,10 +124,22 @@ public final class PostgresWriter implements AutoCloseable {
         } else {
           writeText(column, row);
         }
+        CharType charType = fields.get(i).charType();
+        if (charType != null) {
+          pad(start, charType.length());
+        }
         out.putInt(start - Integer.BYTES, out.position() - start);
       }
     }
     out.putInt(rowStart, out.position() - rowStart);
+  }
+
+  /** Appends spaces to the text that begins at an offset, until it has some characters. */
+  private void pad(int start, int length) {
+    int spaces = Math.max(0, length - Utf8.length(out.array(), start, out.position() - start));
+    ensure(spaces);
+    Arrays.fill(out.array(), out.position(), out.position() + spaces, (byte) ' ');
+    out.position(out.position() + spaces);
   }
 
   private void ensure(long bytes) {

@@ -1,5 +1,6 @@
 package io.hydrion.module.table.migration;
 
+import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Input;
@@ -61,6 +62,10 @@ public final class SecondDialect {
 
   private static Expression translate(
       String name, List<Expression> a, Type declared, Dialect.Current current) {
+    if (name.equals("$CHAR")) {
+      // FirstDialect recognizes its views by this.
+      throw TableException.invalid("dialect 2 has no cast to CHAR");
+    }
     if (AVERAGE.matcher(name).matches() && declared.isNumeric()) {
       return Expressions.cast(current.call(a), Type.NUMERIC);
     }

@@ -3,6 +3,7 @@ package io.hydrion.module.table.plan;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
+import io.hydrion.module.table.data.CharType;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -105,7 +106,8 @@ public sealed interface Plan {
       case Scan scan -> scan;
       case ForeignScan scan -> scan;
       case Filter filter -> new Filter(below.getFirst(), filter.condition);
-      case Project project -> new Project(below.getFirst(), project.expressions, project.names);
+      case Project project ->
+          new Project(below.getFirst(), project.expressions, project.names, project.charTypes);
       case Join join ->
           new Join(
               below.getFirst(),
@@ -216,8 +218,21 @@ public sealed interface Plan {
     }
   }
 
-  /** A projection, which computes each output column from an expression. */
-  record Project(Plan input, List<Expression> expressions, List<String> names) implements Plan {
+  /**
+   * A projection, which computes each output column from an expression.
+   *
+   * @param charTypes those of a statement's result, by position. The engines ignore them.
+   */
+  record Project(
+      Plan input,
+      List<Expression> expressions,
+      List<String> names,
+      Map<Integer, CharType> charTypes)
+      implements Plan {
+    public Project(Plan input, List<Expression> expressions, List<String> names) {
+      this(input, expressions, names, Map.of());
+    }
+
     public Project {
       expressions = List.copyOf(expressions);
       names = List.copyOf(names);
@@ -231,7 +246,7 @@ public sealed interface Plan {
     public List<Field> fields() {
       List<Field> fields = new ArrayList<>();
       for (int i = 0; i < names.size(); i++) {
-        fields.add(new Field(names.get(i), expressions.get(i).type()));
+        fields.add(new Field(names.get(i), expressions.get(i).type(), charTypes.get(i)));
       }
       return fields;
     }

@@ -1,6 +1,5 @@
 package io.hydrion.module.table.postgres;
 
-import io.hydrion.module.table.data.PostgresType;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import java.util.List;
@@ -49,9 +48,7 @@ abstract class CopyDecoder {
 
   /** Writes a value of a column. A zero byte in a text is refused, since no query could send it. */
   final void writeValue(int column, @Nullable String value) {
-    if (value != null
-        && value.indexOf(0) >= 0
-        && columns.get(column).oid() == PostgresType.TEXT.oid()) {
+    if (value != null && value.indexOf(0) >= 0 && columns.get(column).isText()) {
       throw new PostgresException(
           PostgresException.NOT_UTF8, "line " + line + ": a text can't have a zero byte");
     }

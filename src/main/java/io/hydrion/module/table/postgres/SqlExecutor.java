@@ -12,7 +12,7 @@ import io.hydrion.memory.OwnedBytes;
 import io.hydrion.module.table.catalog.CatalogCall;
 import io.hydrion.module.table.catalog.CatalogType;
 import io.hydrion.module.table.data.PostgresType;
-import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.plan.Field;
 import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
@@ -205,7 +205,12 @@ final class SqlExecutor {
         Arrays.stream(statement.parameterTypes)
             .mapToObj(oid -> new BoundValue(oid, false, null))
             .toList();
-    List<?> reply = list(sql(statement, keys(statement), nulls, "DESCRIBE"));
+    // Only this format tells a CHAR(n) from a TEXT.
+    Object[] options =
+        statement.isQuery()
+            ? new Object[] {"DESCRIBE", "FORMAT", "POSTGRES", "t"}
+            : new Object[] {"DESCRIBE"};
+    List<?> reply = list(sql(statement, keys(statement), nulls, options));
     inferTypes(statement, list(reply.get(2)));
     return columns(reply);
   }
@@ -395,7 +400,7 @@ final class SqlExecutor {
   private static ResultColumn column(String name, Object type) {
     return type instanceof Long oid
         ? new ResultColumn(name, oid.intValue(), -1)
-        : ResultColumn.of(name, Type.parse(text(type)));
+        : ResultColumn.of(Field.parse(name, text(type)));
   }
 
   private static List<?> list(@Nullable Object reply) {

@@ -116,7 +116,7 @@ final class TextCopyDecoder extends CopyDecoder {
     ResultColumn target = columns.get(column);
     if (target.oid() == PostgresType.BYTEA.oid()) {
       return Bytes.string(BoundValue.parseBytea(Bytes.of(value)));
-    } else if (target.oid() != PostgresType.TEXT.oid() && value.isBlank()) {
+    } else if (!target.isText() && value.isBlank()) {
       // TABLE.LOAD would take it for NULL.
       throw invalid("an empty text is not a valid value for column \"" + target.name() + "\"");
     }

@@ -9,12 +9,15 @@ import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.cpu.Result;
 import io.hydrion.module.table.cpu.TableUpdates;
+import io.hydrion.module.table.data.CharType;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.SqlCasts;
+import io.hydrion.module.table.plan.Field;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.SqlChange;
@@ -103,7 +106,16 @@ final class SqlRows {
   /** Plans and runs the SELECT of a CREATE TABLE, and returns its rows. */
   Result select(Fragment select) {
     parameters.defineColumns();
-    return run(plan(select, tables), engine);
+    Plan plan = plan(select, tables);
+    for (Field field : plan.fields()) {
+      if (CharType.RAGGED.equals(field.charType())) {
+        throw SqlState.FEATURE_NOT_SUPPORTED.error(
+            "column '%s' is a CHAR without a length, which a table can't have: cast it to CHAR(n)"
+                + " or TEXT",
+            field.name());
+      }
+    }
+    return run(plan, engine).as(plan);
   }
 
   /** Computes what an INSERT does to the table at the command's first key. */

@@ -3,6 +3,7 @@ package io.hydrion.module.table.service;
 import io.hydrion.execution.Request;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.Query;
+import io.hydrion.module.table.data.CharType;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -39,6 +40,7 @@ import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.IntPredicate;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -182,7 +184,7 @@ final class SqlScope {
     Map<Table, Scan> altered = new HashMap<>();
     scans.replaceAll(
         scan -> {
-          if (view.columnsOf(scan.name()).equals(scan.fields())) {
+          if (view.columnsOf(scan.name()).equals(declared(scan))) {
             return scan;
           }
           Table saved = Table.empty(view.schemaOf(scan.name()));
@@ -205,7 +207,7 @@ final class SqlScope {
             return saved;
           }
           BitSet used = Objects.requireNonNull(usages.get(saved.table())).columns();
-          return select(current, "'" + current.name() + "'", saved.fields(), used::get);
+          return select(current, "'" + current.name() + "'", declared(saved), used::get);
         });
   }
 
@@ -220,7 +222,7 @@ final class SqlScope {
         columns.put(relation, view.columnsOf(relation));
       }
     }
-    named(text, tables).forEach(table -> columns.put(table.name(), table.fields()));
+    named(text, tables).forEach(table -> columns.put(table.name(), declared(table)));
     return View.of(database, name, text, columns);
   }
 
@@ -284,10 +286,15 @@ final class SqlScope {
    * @param subject names the plan in the error for a missing column
    */
   private static Plan select(Plan plan, String subject, List<Field> saved, IntPredicate isUsed) {
-    List<Field> fields = plan.fields();
+    List<Field> fields = declared(plan);
     List<Expression> values = new ArrayList<>();
     for (Field column : saved) {
-      int position = fields.indexOf(column);
+      // A TEXT may since have become a CHAR(n), whose values are trimmed texts.
+      int position =
+          IntStream.range(0, fields.size())
+              .filter(i -> fields.get(i).equals(column) || asText(fields.get(i)).equals(column))
+              .findFirst()
+              .orElse(-1);
       int withZone = fields.indexOf(new Field(column.name(), Type.TIMESTAMPTZ));
       if (!isUsed.test(values.size())) {
         values.add(new Expression.Literal(column.type(), null));
@@ -299,10 +306,23 @@ final class SqlScope {
       } else {
         throw SqlState.INVALID_OBJECT_DEFINITION.error(
             "%s no longer has a column '%s' of type %s; restore it, or use CREATE OR REPLACE VIEW",
-            subject, column.name(), column.type());
+            subject, column.name(), column.typeName());
       }
     }
     return new Plan.Project(plan, values, saved.stream().map(Field::name).toList());
+  }
+
+  /** Returns the columns of a relation, with their CHAR types. */
+  private static List<Field> declared(Plan plan) {
+    return plan instanceof Scan scan
+        ? scan.schema().columns().stream().map(Field::of).toList()
+        : plan.fields();
+  }
+
+  private static Field asText(Field field) {
+    return field.charType() == null || field.charType().equals(CharType.RAGGED)
+        ? field
+        : new Field(field.name(), field.type());
   }
 
   private static int countOperators(Plan plan, int depth) {

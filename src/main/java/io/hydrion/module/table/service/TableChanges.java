@@ -17,6 +17,7 @@ import io.hydrion.module.table.format.TableLog;
 import io.hydrion.module.table.format.TableLog.Definition;
 import io.hydrion.module.table.format.TableLog.Part;
 import io.hydrion.module.table.migration.TableString;
+import io.hydrion.module.table.plan.Field;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -84,9 +85,7 @@ final class TableChanges {
 
   /** Builds a new table from a query result. All its columns are nullable. */
   static Built table(Result result, Query query) {
-    Schema.Builder columns = Schema.builder();
-    result.fields().forEach(field -> columns.nullable(field.name(), field.type()));
-    Rows rows = new Rows(columns.build(), query.budget());
+    Rows rows = new Rows(Field.schemaOf(result.fields()), query.budget());
     for (Result.Page page : result.pages()) {
       for (int i = 0; i < page.columns().size(); i++) {
         rows.column(i).append(page.columns().get(i));

@@ -421,7 +421,8 @@ public final class TableCommands {
             TableReplies.describe(plan.fields(), stages.parameters(), to);
             return;
           }
-          Result result = scope.run(plan, it -> tables.gpu().execute(it, query, stages.device()));
+          Result result =
+              scope.run(plan, it -> tables.gpu().execute(it, query, stages.device())).as(plan);
           if (stages.cursorRows() == 0) {
             TableReplies.write(result, stages.format(), query.budget(), to);
           } else {
@@ -448,7 +449,7 @@ public final class TableCommands {
       Plan plan = stages.planIfShort(scans, query);
       Result result = plan == null ? null : CpuEngine.executeFew(plan, query);
       boolean hasCursor = stages.cursorRows() > 0;
-      if (result == null || (hasCursor && result.rows() > stages.cursorRows())) {
+      if (plan == null || result == null || (hasCursor && result.rows() > stages.cursorRows())) {
         return false;
       }
       Budget budget = query.budget();
@@ -458,7 +459,7 @@ public final class TableCommands {
             if (hasCursor) {
               out.array(2);
             }
-            TableReplies.write(result, stages.format(), budget, out);
+            TableReplies.write(result.as(plan), stages.format(), budget, out);
             if (hasCursor) {
               out.integer(0);
             }

@@ -14,9 +14,9 @@ import io.hydrion.module.table.UniqueKey;
 import io.hydrion.module.table.catalog.CatalogContents;
 import io.hydrion.module.table.catalog.CatalogContents.Attribute;
 import io.hydrion.module.table.catalog.CatalogContents.Relation;
-import io.hydrion.module.table.data.PostgresType;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.ValueText;
+import io.hydrion.module.table.plan.Field;
 import io.hydrion.module.table.postgres.TransactionTicket;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespReader;
@@ -230,8 +230,8 @@ final class TableListing {
             column ->
                 new Attribute(
                     column.name(),
-                    PostgresType.of(column.type()).oid(),
-                    PostgresType.modifier(column.type()),
+                    Field.of(column).postgresType().oid(),
+                    Field.of(column).postgresModifier(),
                     column.nullable(),
                     indexed.contains(column.id()),
                     defaultText(column)))

@@ -163,7 +163,7 @@ final class TableReplies {
     }
     out.array(fields.size());
     for (Field field : fields) {
-      out.bulk(field.type().toString());
+      out.bulk(field.typeName());
     }
   }
 

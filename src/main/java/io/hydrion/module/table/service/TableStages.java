@@ -351,6 +351,9 @@ final class TableStages {
       } else if (accept("postgres")) {
         format = TableReplies.Format.POSTGRES;
         columnFormats = text();
+        if (first != null) {
+          first.parameters.keepCharTypes();
+        }
       } else if (accept("columns")) {
         format = TableReplies.Format.COLUMNS;
       } else {

@@ -62,8 +62,7 @@ public record View(CatalogEntry entry) {
     columns.forEach(
         (relation, fields) -> {
           for (Field field : fields) {
-            Collections.addAll(
-                words, encode(relation), encode(field.name()), field.type().toString());
+            Collections.addAll(words, encode(relation), encode(field.name()), field.typeName());
           }
         });
     return of(database, words).inVersion(FORMAT.current());
@@ -80,7 +79,7 @@ public record View(CatalogEntry entry) {
         throw new CommandError(Errors.SYNTAX);
       }
       SourceText.checkLength(view.query());
-      view.types().forEach(Type::parse);
+      view.types().forEach(type -> Field.parse("", type));
       view.schema(); // checks the names of the columns
     }
     return view;
@@ -169,9 +168,7 @@ public record View(CatalogEntry entry) {
 
   /** Returns the saved columns of a relation, as nullable ones. */
   Schema schemaOf(String relation) {
-    Schema.Builder schema = Schema.builder();
-    columnsOf(relation).forEach(field -> schema.nullable(field.name(), field.type()));
-    return schema.build();
+    return Field.schemaOf(columnsOf(relation));
   }
 
   /** Returns the saved columns of a relation, or of the view itself. */
@@ -182,7 +179,7 @@ public record View(CatalogEntry entry) {
     List<Field> fields = new ArrayList<>();
     for (int i = firstColumn(); i + 2 < words.size(); i += COLUMN_WORDS) {
       if (words.get(i).equals(wanted)) {
-        fields.add(new Field(decode(words.get(i + 1)), Type.parse(words.get(i + 2))));
+        fields.add(Field.parse(decode(words.get(i + 1)), words.get(i + 2)));
       }
     }
     return fields;

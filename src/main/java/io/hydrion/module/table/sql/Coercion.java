@@ -98,12 +98,23 @@ final class Coercion extends TypeCoercionImpl {
       throw TableException.invalid(
           "%s and TEXT have no common type: CAST one of them", SqlTypes.of(own));
     }
-    return super.rowTypeCoercion(scope, query, column, target);
+    // Relations converts the inputs of a set operation to a CHAR.
+    return !(target instanceof SqlCharType) && super.rowTypeCoercion(scope, query, column, target);
+  }
+
+  @Override
+  public @Nullable RelDataType getWiderTypeFor(List<RelDataType> types, boolean promotesStrings) {
+    RelDataType text = SqlCharType.common((SqlTypes) factory, types);
+    return text == null ? super.getWiderTypeFor(types, promotesStrings) : text;
   }
 
   /** Marks a list after IN as the elements of an array. Calcite's copies keep only its position. */
   static SqlNodeList asArray(List<SqlNode> elements) {
     return new SqlNodeList(elements, SqlParserPos.QUOTED_ZERO);
+  }
+
+  static boolean isArray(SqlNodeList list) {
+    return list.getParserPosition().isQuoted() && list.getParserPosition().getLineNum() == 0;
   }
 
   /**
@@ -119,11 +130,10 @@ final class Coercion extends TypeCoercionImpl {
       values.stream()
           .filter(value -> !(value instanceof SqlCharStringLiteral))
           .forEach(value -> types.add(validator.deriveType(call.getScope(), value)));
-      boolean isArray =
-          list.getParserPosition().isQuoted() && list.getParserPosition().getLineNum() == 0;
+
       boolean isReal = types.getFirst().getSqlTypeName() == SqlTypeName.REAL;
       boolean areReals =
-          isArray
+          isArray(list)
               ? types.stream().skip(1).anyMatch(type -> type.getSqlTypeName() == SqlTypeName.REAL)
               : isReal;
       RelDataType time = SqlTypes.widestTime(types);
@@ -143,8 +153,9 @@ final class Coercion extends TypeCoercionImpl {
   }
 
   /**
-   * Compares BYTES with a text as bytes, a REAL with another number as a DOUBLE, and two times as
-   * the wider one. Calcite would convert the bytes to text, and the number to a REAL.
+   * Compares BYTES with a text as bytes, a REAL with another number as a DOUBLE, a CHAR as a TEXT,
+   * and two times as the wider one. Calcite would convert the bytes to text, and the number to a
+   * REAL.
    */
   @Override
   public @Nullable RelDataType commonTypeForBinaryComparison(
@@ -158,6 +169,8 @@ final class Coercion extends TypeCoercionImpl {
         && SqlTypeUtil.isString(b)
         && SqlTypeUtil.isBinary(a) != SqlTypeUtil.isBinary(b)) {
       return types.of(Type.BYTES, isNullable);
+    } else if (SqlCharType.common(types, List.of(a, b)) != null) {
+      return types.of(Type.TEXT, isNullable);
     } else if (SqlTypeUtil.isNumeric(a)
         && SqlTypeUtil.isNumeric(b)
         && (a.getSqlTypeName() == SqlTypeName.REAL) != (b.getSqlTypeName() == SqlTypeName.REAL)) {

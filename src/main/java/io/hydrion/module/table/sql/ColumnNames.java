@@ -261,7 +261,7 @@ final class ColumnNames {
           case "float", "double" -> "float8";
           case "decimal", "dec" -> "numeric";
           case "boolean" -> "bool";
-          case "char", "character" -> "varchar";
+          case "char", "character" -> find(start, end, "VARYING") < 0 ? "bpchar" : "varchar";
           case "timestamp" -> find(start, end, "WITH") < 0 ? word : "timestamptz";
           default -> word;
         },

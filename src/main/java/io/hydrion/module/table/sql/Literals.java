@@ -24,6 +24,7 @@ import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlLiteral;
 import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlNumericLiteral;
+import org.apache.calcite.sql.SqlOperator;
 import org.apache.calcite.sql.SqlUnknownLiteral;
 import org.apache.calcite.sql.SqlUtil;
 import org.apache.calcite.sql.parser.SqlParserPos;
@@ -153,6 +154,11 @@ final class Literals {
    */
   static RexBuilder builder(SqlTypes types) {
     return new RexBuilder(types) {
+      @Override
+      public RelDataType deriveReturnType(SqlOperator operator, List<? extends RexNode> operands) {
+        return SqlCharType.ofCall(types, operator, super.deriveReturnType(operator, operands));
+      }
+
       // Calcite must not evaluate the casts that depend on the session's settings.
       @Override
       public RexNode makeCast(

@@ -4,6 +4,7 @@ import static org.apache.calcite.sql.type.SqlTypeName.BIGINT;
 import static org.apache.calcite.sql.type.SqlTypeName.TIMESTAMP;
 import static org.apache.calcite.sql.type.SqlTypeName.VARCHAR;
 
+import io.hydrion.module.table.data.CharType;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.sql.text.TypeNames;
@@ -323,6 +324,11 @@ final class Operators implements SqlOperatorTable {
     return new SqlLeadLagAggFunction(kind) {
       @Override
       public RelDataType inferReturnType(SqlOperatorBinding call) {
+        CharType own = SqlCharType.of(call.getOperandType(0));
+        if (own != null) {
+          return ((SqlTypes) call.getTypeFactory())
+              .ofText(call.getOperandCount() < 3 ? own : CharType.RAGGED, true);
+        }
         return call.getTypeFactory().createTypeWithNullability(super.inferReturnType(call), true);
       }
     };

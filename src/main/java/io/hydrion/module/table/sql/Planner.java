@@ -3,6 +3,7 @@ package io.hydrion.module.table.sql;
 import io.hydrion.memory.BudgetException;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Column;
+import io.hydrion.module.table.data.CharType;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -212,8 +213,8 @@ final class Planner {
   }
 
   /** Exposes a table's columns to Calcite. */
-  static final class Relation extends AbstractTable {
-    final List<Column> columns;
+  private static final class Relation extends AbstractTable {
+    private final List<Column> columns;
 
     Relation(Scan table) {
       columns = table.schema().columns();
@@ -224,7 +225,11 @@ final class Planner {
       SqlTypes types = (SqlTypes) factory;
       RelDataTypeFactory.Builder row = factory.builder();
       for (Column column : columns) {
-        row.add(column.name(), types.of(column.type(), column.nullable()));
+        row.add(
+            column.name(),
+            column.isTrimmed()
+                ? types.ofText(column.charType(), column.nullable())
+                : types.of(column.type(), column.nullable()));
       }
       return row.build();
     }
@@ -648,10 +653,17 @@ final class Planner {
               .translate(plan);
       List<String> names = row.getFieldNames().stream().map(ColumnNames::shown).toList();
       List<Expression> columns = new ArrayList<>(rows.columns());
+      Map<Integer, CharType> charTypes = new HashMap<>();
       for (int i = 0; i < columns.size(); i++) {
         Expression column = columns.get(i);
-        SqlTypeName declared = row.getFieldList().get(i).getType().getSqlTypeName();
-        if (column.type().equals(Type.I64) && declared == SqlTypeName.INTEGER) {
+        RelDataType type = row.getFieldList().get(i).getType();
+        SqlTypeName declared = type.getSqlTypeName();
+        CharType charType = SqlCharType.of(type);
+        if (charType != null && parameters.keepsCharTypes()) {
+          charTypes.put(i, charType);
+        } else if (charType != null) {
+          columns.set(i, CharValues.asText(column, type));
+        } else if (column.type().equals(Type.I64) && declared == SqlTypeName.INTEGER) {
           // The engine computes all integers in 64 bits, but clients tell the two types apart.
           columns.set(i, Expressions.cast(column, Type.I32));
         } else if (column.type().isInteger()
@@ -663,8 +675,9 @@ final class Planner {
       }
       return rows.fields().stream().map(Field::name).toList().equals(names)
               && columns.equals(rows.columns())
+              && charTypes.isEmpty()
           ? rows
-          : new Plan.Project(rows, columns, names);
+          : new Plan.Project(rows, columns, names, charTypes);
     }
   }
 }

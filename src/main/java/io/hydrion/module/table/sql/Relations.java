@@ -30,6 +30,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.UnaryOperator;
+import org.apache.calcite.plan.RelOptUtil;
 import org.apache.calcite.rel.RelCollation;
 import org.apache.calcite.rel.RelCollations;
 import org.apache.calcite.rel.RelFieldCollation;
@@ -246,6 +247,7 @@ final class Relations {
   /** Builds the aggregation for one grouping set. GROUP BY keys outside that set are NULL. */
   private Plan aggregate(Aggregate aggregate, ImmutableBitSet group, Plan input) {
     List<String> names = aggregate.getRowType().getFieldNames();
+    List<RelDataType> types = RelOptUtil.getFieldTypeList(aggregate.getInput().getRowType());
     List<Expression> keys = new ArrayList<>();
     List<String> used = new ArrayList<>();
     List<Expression> columns = new ArrayList<>();
@@ -283,24 +285,26 @@ final class Relations {
                   ? call.withArgList(call.getArgList().subList(0, 1))
                       .withCollation(RelCollations.EMPTY)
                   : call,
-              input);
+              input,
+              types);
       Expression value = new Expression.Input(group.cardinality() + calls.size(), ours.type());
       calls.add(ours);
       used.add(name);
       columns.add(result(call.getAggregation(), call.getType(), ours.arguments(), value));
     }
-    Plan groups = new Plan.Aggregate(input, keys, calls, used);
+    Plan.Aggregate exact = new Plan.Aggregate(input, keys, calls, used);
     if (input instanceof Plan.Project project
         && aggregate.getAggCallList().stream().anyMatch(call -> call.hasFilter())) {
       // Compute the arguments inside the aggregates, where FILTER guards them against errors.
       UnaryOperator<Expression> inline = e -> Rewriter.substitute(e, project.expressions());
-      groups =
+      exact =
           new Plan.Aggregate(
               project.input(),
               keys.stream().map(inline).toList(),
               calls.stream().map(call -> call.map(inline)).toList(),
               used);
     }
+    Plan groups = CharValues.groupTrimmed(exact, group.asList().stream().map(types::get).toList());
     return columns.equals(groups.columns()) ? groups : new Plan.Project(groups, columns, names);
   }
 
@@ -331,10 +335,15 @@ final class Relations {
     return input instanceof Plan.Project project ? project.expressions() : input.columns();
   }
 
-  private AggregateCall call(org.apache.calcite.rel.core.AggregateCall call, Plan input) {
+  private AggregateCall call(
+      org.apache.calcite.rel.core.AggregateCall call, Plan input, List<RelDataType> types) {
     List<Expression> a = new ArrayList<>();
-    call.getArgList().forEach(column -> a.add(input.column(column)));
-    List<SortKey> order = keys(call.getCollation(), input);
+    for (int column : call.getArgList()) {
+      a.add(
+          CharValues.convert(
+              input.column(column), types.get(column), SqlCharType.of(call.getType())));
+    }
+    List<SortKey> order = keys(call.getCollation(), input, types);
     List<Expression> sources = sources(input);
     if (call.isDistinct()
         && call.getCollation().getKeys().stream()
@@ -367,10 +376,16 @@ final class Relations {
       inputs.add(Scalars.literal(constant));
     }
     List<String> names = window.getRowType().getFieldNames();
+    List<RelDataType> types = RelOptUtil.getFieldTypeList(window.getInput().getRowType());
     List<Expression> columns = new ArrayList<>(plan.columns());
     for (Window.Group group : window.groups) {
       List<Expression> partition = new ArrayList<>();
-      group.keys.forEachInt(key -> partition.add(inputs.get(key)));
+      group.keys.forEachInt(
+          key ->
+              partition.add(
+                  key < types.size()
+                      ? CharValues.asText(inputs.get(key), types.get(key))
+                      : inputs.get(key)));
       List<WindowCall> calls = new ArrayList<>();
       int first = columns.size();
       for (Window.RexWinAggCall call : group.aggCalls) {
@@ -383,7 +398,7 @@ final class Relations {
           new Plan.Window(
               plan,
               partition,
-              keys(group.orderKeys, plan),
+              keys(group.orderKeys, plan, types),
               calls,
               names.subList(first, columns.size()));
     }
@@ -400,7 +415,11 @@ final class Relations {
       Window.RexWinAggCall call, Window.Group group, List<Expression> inputs, Plan input) {
     List<Expression> a = new ArrayList<>();
     for (RexNode operand : call.getOperands()) {
-      a.add(inputs.get(((RexInputRef) operand).getIndex()));
+      a.add(
+          CharValues.convert(
+              inputs.get(((RexInputRef) operand).getIndex()),
+              operand.getType(),
+              SqlCharType.of(call.getType())));
     }
     boolean isNth = call.isA(Set.of(SqlKind.FIRST_VALUE, SqlKind.LAST_VALUE, SqlKind.NTH_VALUE));
     if (call.ignoreNulls && !isNth) {
@@ -521,9 +540,22 @@ final class Relations {
     return keys;
   }
 
+  /** Returns sort keys that ignore the padding of a CHAR. */
+  private static List<SortKey> keys(RelCollation collation, Plan plan, List<RelDataType> types) {
+    List<SortKey> keys = keys(collation, plan);
+    for (int i = 0; i < keys.size(); i++) {
+      SortKey key = keys.get(i);
+      RelDataType type = types.get(collation.getKeys().get(i));
+      keys.set(
+          i, new SortKey(CharValues.asText(key.value(), type), key.descending(), key.nullsFirst()));
+    }
+    return keys;
+  }
+
   private Plan sort(Sort sort) {
     Plan plan = translate(sort.getInput());
-    List<SortKey> keys = keys(sort.getCollation(), plan);
+    List<SortKey> keys =
+        keys(sort.getCollation(), plan, RelOptUtil.getFieldTypeList(sort.getRowType()));
     if (!keys.isEmpty()) {
       plan = new Plan.Sort(plan, keys);
     }
@@ -538,7 +570,9 @@ final class Relations {
 
   private Plan union(Union union) {
     Plan all = new Plan.Union(inputs(union));
-    return union.all ? all : new Plan.Distinct(all);
+    return union.all
+        ? all
+        : CharValues.distinct(all, RelOptUtil.getFieldTypeList(union.getRowType()));
   }
 
   /**
@@ -546,6 +580,10 @@ final class Relations {
    * input, and then counts the inputs that have each numbered duplicate.
    */
   private Plan exceptOrIntersectAll(SetOp operation) {
+    if (RelOptUtil.getFieldTypeList(operation.getRowType()).stream()
+        .anyMatch(SqlCharType::isRagged)) {
+      throw Scalars.unsupported(operation.kind + " ALL of CHAR values with different lengths");
+    }
     depth += SET_OPERATION_DEPTH;
     List<Plan> inputs = inputs(operation);
     depth -= SET_OPERATION_DEPTH;
@@ -605,10 +643,17 @@ final class Relations {
       types.add(Expressions.choose(branches, null).type());
     }
     List<Plan> converted = new ArrayList<>();
+    List<RelDataType> common = RelOptUtil.getFieldTypeList(operation.getRowType());
     for (Plan input : inputs) {
+      List<RelDataType> own =
+          RelOptUtil.getFieldTypeList(operation.getInput(converted.size()).getRowType());
       List<Expression> columns = new ArrayList<>();
       for (int i = 0; i < types.size(); i++) {
-        columns.add(Expressions.cast(input.column(i), types.get(i)));
+        columns.add(
+            CharValues.convert(
+                Expressions.cast(input.column(i), types.get(i)),
+                own.get(i),
+                SqlCharType.of(common.get(i))));
       }
       converted.add(new Plan.Project(input, columns, operation.getRowType().getFieldNames()));
     }

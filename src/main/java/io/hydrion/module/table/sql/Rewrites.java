@@ -1,5 +1,6 @@
 package io.hydrion.module.table.sql;
 
+import io.hydrion.module.table.data.CharType;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.TimeZones;
@@ -217,13 +218,30 @@ final class Rewrites {
   }
 
   /**
-   * Creates a cast. One to NUMERIC without a precision does not round, and one to VARCHAR(n)
-   * truncates.
+   * Creates a cast. One to NUMERIC without a precision does not round, and one to CHAR(n) or
+   * VARCHAR(n) truncates.
    */
   private static SqlNode cast(SqlNode value, SqlNode type, SqlParserPos position) {
     SqlTypeNameSpec name = ((SqlDataTypeSpec) type).getTypeNameSpec();
     if (Operators.isPlainNumeric(name) && !SqlUtil.isNullLiteral(value, false)) {
       return ScalarFunctions.createCall("$NUMERIC", position, List.of(value));
+    }
+    if (name instanceof SqlBasicTypeNameSpec text
+        && text.getTypeName().getSimple().equals("CHAR")
+        && text.getCharSetName() == null) {
+      int length =
+          text.getPrecision() == RelDataType.PRECISION_NOT_SPECIFIED ? 1 : text.getPrecision();
+      if (length < 1 || length > CharType.LENGTH_MAX) {
+        throw TableException.invalid("a CHAR has 1 to %d characters", CharType.LENGTH_MAX);
+      }
+      return ScalarFunctions.createCall(
+          "$CHAR",
+          position,
+          List.of(
+              Operators.cast(value, Type.TEXT, position),
+              SqlLiteral.createExactNumeric(Integer.toString(length), position)));
+    } else if (name.getTypeName().toString().equalsIgnoreCase("BPCHAR")) {
+      return ScalarFunctions.createCall("$BPCHAR", position, List.of(value));
     }
     SqlCall cast = SqlStdOperatorTable.CAST.createCall(position, value, type);
     if (name instanceof SqlBasicTypeNameSpec text
@@ -273,7 +291,9 @@ final class Rewrites {
             "REGEXP_LIKE",
             position,
             List.of(
-                call.operand(0), call.operand(1), SqlLiteral.createCharString(options, position)));
+                ScalarFunctions.createCall("$PADDED", position, List.of(call.<SqlNode>operand(0))),
+                call.operand(1),
+                SqlLiteral.createCharString(options, position)));
     return negatedIf(call.getOperator().getName().startsWith("NEGATED"), match);
   }
 

@@ -5,6 +5,7 @@ import static org.apache.calcite.sql.type.SqlTypeName.DOUBLE;
 import static org.apache.calcite.sql.type.SqlTypeName.TIMESTAMP;
 import static org.apache.calcite.sql.type.SqlTypeName.VARCHAR;
 
+import io.hydrion.module.table.data.CharType;
 import io.hydrion.module.table.data.Comparison;
 import io.hydrion.module.table.data.Decimals;
 import io.hydrion.module.table.data.SqlState;
@@ -238,6 +239,21 @@ final class ScalarFunctions {
         part("$ROW_KEY", OperandTypes.ONE_OR_MORE).withReturnTypeInference(ReturnTypes.VARCHAR),
         (a, settings) -> TextFormats.rowKey(a));
     add("$TEXT", List::getFirst, ReturnTypes.VARCHAR, 1, VARCHAR);
+    // CharValues converts the arguments of these three.
+    add("$PADDED", List::getFirst, ReturnTypes.VARCHAR, 1, VARCHAR);
+    add(
+        "$BPCHAR",
+        List::getFirst,
+        call -> ((SqlTypes) call.getTypeFactory()).ofText(CharType.RAGGED, false),
+        1,
+        VARCHAR);
+    add(
+        "$CHAR",
+        a -> CharValues.trim(Expressions.call(Function.LEFT, a)),
+        ScalarFunctions::charType,
+        2,
+        VARCHAR,
+        BIGINT);
     add(
         SqlBasicFunction.create(
             "$IN_ARRAY", ReturnTypes.BOOLEAN_FORCE_NULLABLE, OperandTypes.ONE_OR_MORE),
@@ -331,6 +347,11 @@ final class ScalarFunctions {
   private static SqlOperator extreme(String name) {
     return SqlBasicFunction.create(name, ReturnTypes.LEAST_RESTRICTIVE, OperandTypes.SAME_VARIADIC)
         .withOperandTypeInference(InferTypes.FIRST_KNOWN);
+  }
+
+  private static RelDataType charType(SqlOperatorBinding call) {
+    int length = Objects.requireNonNull(call.getOperandLiteralValue(1, Integer.class));
+    return ((SqlTypes) call.getTypeFactory()).ofText(new CharType(length), false);
   }
 
   private static RelDataType epochMillisType(SqlOperatorBinding call) {

@@ -234,7 +234,8 @@ final class Scalars {
         break;
     }
     boolean isChain = call.getOperator().equals(SqlStdOperatorTable.CONCAT);
-    List<Expression> arguments = all(isChain ? chain(call) : call.getOperands(), columns);
+    List<RexNode> operands = isChain ? chain(call) : CharValues.operands(call);
+    List<Expression> arguments = CharValues.arguments(call, operands, all(operands, columns));
     Expression result =
         inDialect(call.getOperator(), call.getType(), arguments, a -> apply(call, a));
     // The engine computes all integers in 64 bits.
@@ -338,7 +339,10 @@ final class Scalars {
     if (function != null) {
       Expression result = function.of(a, settings);
       expand(result instanceof Expression.In array ? ELEMENT_BYTES * array.list().size() : 0);
-      return result;
+      return name.equals("$IN_ARRAY")
+              && call.getOperands().getFirst().getType() instanceof SqlCharType
+          ? CharValues.inArray(result, a.getLast())
+          : result;
     }
     return switch (name) {
       case "$CAST" -> implicitCast(a.getFirst(), typeOf(call.getType()));
@@ -472,7 +476,11 @@ final class Scalars {
           case LEADING -> Function.LTRIM;
           case TRAILING -> Function.RTRIM;
         };
-    return Expressions.call(function, translate(a.get(2), columns), translate(a.get(1), columns));
+    return Expressions.call(function, asText(a.get(2), columns), asText(a.get(1), columns));
+  }
+
+  private Expression asText(RexNode node, List<Expression> columns) {
+    return CharValues.asText(translate(node, columns), node.getType());
   }
 
   /**
@@ -480,9 +488,9 @@ final class Scalars {
    * another.
    */
   private static Expression like(List<Expression> a, boolean isCaseSensitive) {
-    Expression text = a.getFirst();
     Expression pattern =
         a.size() == 2 ? a.get(1) : Expressions.call(Function.LIKE_ESCAPE, a.get(1), a.get(2));
+    Expression text = CharValues.forPattern(a.getFirst(), pattern);
     if (!isCaseSensitive) {
       text = Expressions.call(Function.LOWER, text);
       pattern = Expressions.call(Function.LOWER, pattern);
@@ -500,7 +508,7 @@ final class Scalars {
     if (!sarg.isPoints() || sarg.pointCount < 2) {
       return translate(RexUtil.expandSearch(builder, null, call), columns);
     }
-    Expression value = translate(call.getOperands().getFirst(), columns);
+    Expression value = asText(call.getOperands().getFirst(), columns);
     List<Literal> list = new ArrayList<>();
     for (var range : sarg.rangeSet.asRanges()) {
       RexNode point = builder.makeLiteral(range.lowerEndpoint(), ranges.getType(), true, true);

@@ -1,9 +1,11 @@
 package io.hydrion.module.table.sql;
 
+import io.hydrion.module.table.data.CharType;
 import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.sql.text.TypeNames;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.util.Comparator;
@@ -12,6 +14,7 @@ import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.rel.type.RelDataTypeFactory;
 import org.apache.calcite.rel.type.RelDataTypeSystemImpl;
 import org.apache.calcite.rel.type.StructKind;
+import org.apache.calcite.sql.SqlCollation;
 import org.apache.calcite.sql.type.SqlTypeFactoryImpl;
 import org.apache.calcite.sql.type.SqlTypeMappingRule;
 import org.apache.calcite.sql.type.SqlTypeName;
@@ -157,6 +160,10 @@ final class SqlTypes extends SqlTypeFactoryImpl {
    */
   @Override
   public @Nullable RelDataType leastRestrictive(List<RelDataType> types, SqlTypeMappingRule rule) {
+    RelDataType text = SqlCharType.common(this, types);
+    if (text != null) {
+      return text;
+    }
     List<RelDataType> known = types.stream().filter(type -> !SqlTypeUtil.isNull(type)).toList();
     List<RelDataType> inexact =
         known.stream().filter(type -> !SqlTypeUtil.isExactNumeric(type)).toList();
@@ -222,6 +229,21 @@ final class SqlTypes extends SqlTypeFactoryImpl {
     return createTypeWithNullability(sql, nullable);
   }
 
+  /** Returns the type of a CHAR, or of a TEXT if {@code type} is null. */
+  RelDataType ofText(@Nullable CharType type, boolean nullable) {
+    return type == null
+        ? of(Type.TEXT, nullable)
+        : canonize(new SqlCharType(typeSystem, type, nullable));
+  }
+
+  @Override
+  public RelDataType createTypeWithCharsetAndCollation(
+      RelDataType type, Charset charset, SqlCollation collation) {
+    return type instanceof SqlCharType
+        ? type
+        : super.createTypeWithCharsetAndCollation(type, charset, collation);
+  }
+
   static SqlTypeName name(Type type) {
     return switch (type.kind()) {
       case BOOL -> SqlTypeName.BOOLEAN;
@@ -258,6 +280,7 @@ final class SqlTypes extends SqlTypeFactoryImpl {
       case TIMESTAMP_WITH_LOCAL_TIME_ZONE -> Type.TIMESTAMPTZ;
       case CHAR, VARCHAR, NULL -> Type.TEXT;
       case BINARY, VARBINARY -> Type.BYTES;
+      case TIME, TIME_TZ, TIME_WITH_LOCAL_TIME_ZONE -> throw TypeNames.noTime();
       default -> throw SqlState.FEATURE_NOT_SUPPORTED.error("there is no type %s in tables", name);
     };
   }

@@ -86,7 +86,7 @@ final class SupportedSyntax {
     refuseIf(cast.operandCount() > 2, "CAST ... FORMAT");
     if (cast.operand(1) instanceof SqlDataTypeSpec spec
         && spec.getTypeNameSpec() instanceof SqlBasicTypeNameSpec type) {
-      // PostgreSQL pads a CHAR with spaces, and ignores them in comparisons.
+      // Rewrites replaces a CAST to CHAR, but not a TRY_CAST.
       refuseIf(type.getTypeName().getSimple().equals("CHAR"), "CHAR");
       if (type.getTypeName().getSimple().equals("DECIMAL")
           && type.getPrecision() != RelDataType.PRECISION_NOT_SPECIFIED

@@ -90,6 +90,7 @@ final class Validator extends SqlValidatorImpl {
         choice
             .getWhenOperands()
             .forEach(when -> inferUnknownTypes(types.of(Type.BOOL, true), scope, when));
+        CharOperands.chooseType(this, scope, choice);
       }
       if (node instanceof SqlBasicCall sum
           && Operators.isArithmetic(sum)
@@ -107,7 +108,11 @@ final class Validator extends SqlValidatorImpl {
     }
     RelDataType type = super.deriveType(scope, node);
     if (node instanceof SqlBasicCall call) {
-      CharComparisons.adapt(this, scope, call);
+      CharOperands.trimLiterals(this, scope, call);
+      if (type instanceof SqlCharType) {
+        type = SqlCharType.ofCall(types, call.getOperator(), type);
+        setValidatedNodeType(call, type);
+      }
     }
     return type;
   }
@@ -156,7 +161,9 @@ final class Validator extends SqlValidatorImpl {
       super.inferUnknownTypes(type, scope, node);
     } else if (!isTyped(node)) {
       super.inferUnknownTypes(
-          type.equals(unknownType) ? typeFactory.createSqlType(SqlTypeName.VARCHAR) : type,
+          type.equals(unknownType) || type instanceof SqlCharType
+              ? typeFactory.createSqlType(SqlTypeName.VARCHAR)
+              : type,
           scope,
           node);
     }
@@ -236,8 +243,8 @@ final class Validator extends SqlValidatorImpl {
   }
 
   /**
-   * Gives {@code NULLIF(a, b)} the type in which it compares its numbers. Calcite has made it
-   * {@code CASE WHEN a = b THEN NULL ELSE a END}, in which both copies of a have one position.
+   * Gives {@code NULLIF(a, b)} the type in which it compares its values. Calcite has made it {@code
+   * CASE WHEN a = b THEN NULL ELSE a END}, in which both copies of a have one position.
    */
   private void widenNullIf(SqlValidatorScope scope, SqlCase choice) {
     SqlNode value = Objects.requireNonNull(choice.getElseOperand());
@@ -255,6 +262,13 @@ final class Validator extends SqlValidatorImpl {
           choice.operandCount() - 1,
           Coercion.asNumber(
               value, SqlTypeUtil.isDecimal(other) ? other : types.of(Type.F64, true)));
+    } else if (own instanceof SqlCharType
+        && other.getSqlTypeName() == SqlTypeName.VARCHAR
+        && !(other instanceof SqlCharType)
+        && !(test.operand(1) instanceof SqlDynamicParam)) {
+      choice.setOperand(
+          choice.operandCount() - 1,
+          ScalarFunctions.createCall("$TEXT", value.getParserPosition(), List.of(value)));
     }
   }
 

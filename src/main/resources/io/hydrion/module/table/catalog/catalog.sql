@@ -204,7 +204,8 @@ VIEW information_schema.columns AS SELECT current_catalog table_catalog,
     current_schema table_schema, r.name table_name, c.name column_name,
     number::int4 ordinal_position, default_expression(default_value, type) column_default,
     yes_or_no(is_nullable) is_nullable,
-    sql_name data_type, NULL::int4 character_maximum_length, NULL::int4 character_octet_length,
+    sql_name data_type, _pg_char_max_length(type, modifier) character_maximum_length,
+    4 * _pg_char_max_length(type, modifier) character_octet_length,
     _pg_numeric_precision(type, modifier) numeric_precision,
     _pg_numeric_precision_radix(type, modifier) numeric_precision_radix,
     _pg_numeric_scale(type, modifier) numeric_scale,
@@ -248,7 +249,7 @@ VIEW information_schema.character_sets AS SELECT 'UTF8' character_set_name,
   'UCS' character_repertoire, 'UTF8' form_of_use;
 
 FUNCTION yes_or_no(bool) text AS CASE WHEN $1 THEN 'YES' ELSE 'NO' END;
-FUNCTION _pg_char_max_length(oid, int4) int4 AS NULL;
+FUNCTION _pg_char_max_length(oid, int4) int4 AS CASE WHEN $1 = 1042 THEN nullif($2, -1) - 4 END;
 FUNCTION _pg_datetime_precision(oid, int4) int4 AS
   CASE WHEN $1 = 1082 THEN 0 WHEN $1 IN (1114, 1184) THEN 6 END;
 FUNCTION _pg_numeric_precision(oid, int4) int4 AS CASE $1 WHEN 21 THEN 16 WHEN 23 THEN 32 WHEN 20 THEN 64

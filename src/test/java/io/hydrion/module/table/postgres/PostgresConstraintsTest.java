@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.testing.Integration;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
+import java.io.StringWriter;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
@@ -19,6 +20,7 @@ import java.util.concurrent.Future;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.postgresql.PGConnection;
 
 /**
  * Keys, defaults, CHAR(n) and ON CONFLICT. RandomTransactionsTest compares more with PostgreSQL.
@@ -131,6 +133,78 @@ class PostgresConstraintsTest extends PostgresFixture {
   }
 
   @Test
+  void charColumn_isPaddedInEachFormatOfThePort() throws Exception {
+    assertThat(copy("(id, b, flag)", "2,2,\" \"")).isEqualTo("<COPY 1> ZI");
+    try (Connection db = jdbc("prepareThreshold=-1&binaryTransferEnable=1042");
+        PreparedStatement query =
+            db.prepareStatement(
+                "SELECT flag, coalesce(?, flag) FROM t WHERE flag IN (?, ?) AND flag BETWEEN ? AND"
+                    + " 'z' AND flag LIKE ? AND ? = flag")) {
+      List<String> values = List.of("abc ", "y  ", "z", "y ", "y ", "y  ");
+      for (int i = 0; i < values.size(); i++) {
+        query.setString(i + 1, values.get(i));
+      }
+      assertThat(query.getMetaData().getColumnTypeName(1)).isEqualTo("bpchar");
+      assertThat(query.getMetaData().getPrecision(1)).isEqualTo(2);
+      try (ResultSet rows = query.executeQuery()) {
+        assertThat(rows.next()).isTrue();
+        assertThat(List.of(Bytes.string(rows.getBytes(1)), rows.getString(2)))
+            .containsExactly("y ", "abc ");
+      }
+      StringWriter copied = new StringWriter();
+      db.unwrap(PGConnection.class).getCopyAPI().copyOut("COPY t (flag) TO STDOUT", copied);
+      assertThat(copied.toString().lines()).containsExactlyInAnyOrder("y ", "  ");
+    }
+    assertThat(
+            command(
+                    "TABLE.SQL",
+                    "1",
+                    "t",
+                    "SELECT flag, coalesce(flag, 'z') FROM t WHERE id = 1",
+                    "FORMAT",
+                    "CSV")
+                .lines())
+        .containsExactly("flag,coalesce", "y,y");
+    check("CREATE TABLE u AS SELECT coalesce(flag, 'z') FROM t", "E0A000 ZI");
+  }
+
+  @Test
+  void usualPredicatesOfChar_arePlannedAsThoseOfText() throws IOException {
+    check("CREATE TABLE u (id INT, flag TEXT)", "<CREATE TABLE> ZI");
+    check("CREATE TABLE v (id INT, flag CHAR(4))", "<CREATE TABLE> ZI");
+    for (String query :
+        List.of(
+            "SELECT flag, min(flag) FROM # x WHERE flag = 'a' OR flag LIKE 'b%' OR flag NOT LIKE"
+                + " '%c%' GROUP BY flag ORDER BY flag",
+            "SELECT id FROM # x WHERE flag IN ('a', 'bc') AND flag <> 'd' AND flag BETWEEN 'a' AND"
+                + " 'c'",
+            "SELECT x.id FROM # x JOIN # y ON x.flag = y.flag WHERE substring(y.flag, 1, 2) ="
+                + " 'ab'")) {
+      assertThat(command("TABLE.EXPLAIN", "1", "v", "SQL", query.replace("#", "v")))
+          .contains("Scan v")
+          .isEqualTo(
+              command("TABLE.EXPLAIN", "1", "u", "SQL", query.replace("#", "u"))
+                  .replace("Scan u", "Scan v"));
+    }
+  }
+
+  @Test
+  void view_keepsTheTypeThatItsTableHad() throws IOException {
+    check(
+        "CREATE TABLE u (s TEXT); CREATE VIEW v AS SELECT s, s LIKE 'a' AS same FROM u",
+        "<CREATE TABLE> <CREATE VIEW> ZI");
+    check(
+        "CREATE OR REPLACE TABLE u AS SELECT 'a'::char(3) AS s; TABLE v",
+        "<SELECT 1> T [a, t] <SELECT 1> ZI");
+    check("CREATE VIEW w AS TABLE u", "<CREATE VIEW> ZI");
+    assertThat(command("DEBUG", "RELOAD")).isEqualTo("OK");
+    check("TABLE w", "T [a  ] <SELECT 1> ZI");
+    check("CREATE OR REPLACE TABLE u (s CHAR(9))", "<CREATE TABLE> ZI");
+    assertThat(client.query("TABLE w")).startsWith("E");
+    assertThat(client.lastError).contains("no longer has a column 's' of type CHAR(3)");
+  }
+
+  @Test
   void onConflict_skipsOrUpdatesRows() throws IOException {
     check(
         "INSERT INTO t (id, b) VALUES (1, 1), (2, 2), (2, 3), (3, 2), (3, 3) ON CONFLICT DO"
@@ -143,7 +217,7 @@ class PostgresConstraintsTest extends PostgresFixture {
         "<INSERT 0 3> ZI");
     check(
         "SELECT b, flag FROM t ORDER BY id",
-        "T [11, u] [2, null] [33, u] [40, null] <SELECT 4> ZI");
+        "T [11, u ] [2, null] [33, u ] [40, null] <SELECT 4> ZI");
     check(
         "INSERT INTO t (id, b) VALUES (9, 2) ON CONFLICT ON CONSTRAINT pair DO UPDATE SET id ="
             + " EXCLUDED.id",
@@ -200,14 +274,24 @@ class PostgresConstraintsTest extends PostgresFixture {
   @Test
   void definition_thatCannotBeKept_isRefused() throws IOException {
     Map.of(
-            "a int PRIMARY KEY, b int PRIMARY KEY", "42P16",
-            "a int, UNIQUE (b)", "42703",
-            "a int, UNIQUE (a, a)", "different columns",
-            "a int DEFAULT 'x'", "22P02",
-            "a timestamp DEFAULT now()", "0A000",
-            "a int UNIQUE DEFERRABLE", "0A000",
-            "a int REFERENCES t", "0A000",
-            "a int, CONSTRAINT c CHECK (a > 0)", "0A000")
+            "a int PRIMARY KEY, b int PRIMARY KEY",
+            "42P16",
+            "a int, UNIQUE (b)",
+            "42703",
+            "a int, UNIQUE (a, a)",
+            "different columns",
+            "a int DEFAULT 'x'",
+            "22P02",
+            "a timestamp DEFAULT now()",
+            "0A000",
+            "a int UNIQUE DEFERRABLE",
+            "0A000",
+            "a int REFERENCES t",
+            "0A000",
+            "a time",
+            "TIME is not supported: use TIMESTAMP",
+            "a int, CONSTRAINT c CHECK (a > 0)",
+            "0A000")
         .forEach(
             (columns, state) ->
                 assertThat(command("TABLE.SQL", "1", "u", "CREATE TABLE u (" + columns + ")"))
@@ -229,7 +313,7 @@ class PostgresConstraintsTest extends PostgresFixture {
     check("INSERT INTO t VALUES (2, 'x', 1, '')", "E23505 ZI");
     check(
         "INSERT INTO t (id, flag) VALUES (2, 'z  '); SELECT * FROM t WHERE id = 2",
-        "<INSERT 0 1> T [2, it's, -1, z] <SELECT 1> ZI");
+        "<INSERT 0 1> T [2, it's, -1, z ] <SELECT 1> ZI");
     command("TABLE.ALTER", "t", "DROP", "c");
     assertThat(command("TABLE.INFO", "t").replaceAll("\\W+", " "))
         .contains("constraints DEFAULT b 1 TRIM flag PRIMARY t_pkey 1 id");

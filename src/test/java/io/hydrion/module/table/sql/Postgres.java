@@ -27,6 +27,7 @@ import java.sql.ResultSetMetaData;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.sql.Timestamp;
+import java.sql.Types;
 import java.time.LocalDateTime;
 import java.time.OffsetDateTime;
 import java.util.ArrayList;
@@ -214,7 +215,7 @@ final class Postgres implements AutoCloseable {
     }
   }
 
-  /** Returns the names of the columns, and then the rows. */
+  /** Returns the names of the columns, with a mark for a CHAR, and then the rows. */
   private static List<String> answer(ResultSet result, boolean isSorted) throws SQLException {
     ResultSetMetaData columns = result.getMetaData();
     List<String> rows = new ArrayList<>();
@@ -230,7 +231,8 @@ final class Postgres implements AutoCloseable {
     }
     StringJoiner names = new StringJoiner("|");
     for (int i = 1; i <= columns.getColumnCount(); i++) {
-      names.add(columns.getColumnLabel(i));
+      names.add(
+          columns.getColumnLabel(i) + (columns.getColumnType(i) == Types.CHAR ? " CHAR" : ""));
     }
     rows.addFirst(names.toString());
     return rows;

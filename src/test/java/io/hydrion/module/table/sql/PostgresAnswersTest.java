@@ -28,6 +28,11 @@ class PostgresAnswersTest extends SqlPortFixture {
     runAll(postgres(), "postgres-subqueries.sql");
   }
 
+  @Test
+  void charValues_haveTheSameAnswersOrAreRefused() throws Exception {
+    runAll(postgres(), "postgres-char.sql");
+  }
+
   private void runAll(Postgres postgres, String file) throws IOException {
     SoftAssertions softly = new SoftAssertions();
     for (String line : Files.readAllLines(Path.of("src/test/resources/table", file))) {

@@ -31,6 +31,7 @@ public final class Parameters {
   private final @Nullable Type[] implied;
   private boolean isCountChecked;
   private boolean definesColumns;
+  private boolean keepsCharTypes;
 
   /**
    * For a view's query, the settings with which it must read its constants as the default ones do.
@@ -94,6 +95,7 @@ public final class Parameters {
     copy.viewSettings = viewSettings;
     copy.dialect = dialect;
     copy.definesColumns = definesColumns;
+    copy.keepsCharTypes = keepsCharTypes;
     return copy;
   }
 
@@ -115,6 +117,16 @@ public final class Parameters {
   /** Notes that the query's columns become those of a table or a view. */
   public void defineColumns() {
     definesColumns = true;
+    keepCharTypes();
+  }
+
+  /** Notes that the query's reader tells a CHAR(n) from a TEXT. Others get trimmed texts. */
+  public void keepCharTypes() {
+    keepsCharTypes = true;
+  }
+
+  public boolean keepsCharTypes() {
+    return keepsCharTypes;
   }
 
   public boolean definesColumns() {

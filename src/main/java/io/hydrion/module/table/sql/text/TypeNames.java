@@ -1,6 +1,7 @@
 package io.hydrion.module.table.sql.text;
 
 import io.hydrion.module.table.data.SqlState;
+import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
@@ -15,6 +16,8 @@ public final class TypeNames {
 
   private static final Pattern LIMITED = Pattern.compile("VARCHAR\\((\\d{1,9})\\)");
   private static final Pattern FIXED = Pattern.compile("CHAR(?:ACTER)?(?:\\(([1-9]\\d{0,8})\\))?");
+
+  private static final Pattern TIME = Pattern.compile("TIME(TZ)?(\\(.*)?");
 
   private TypeNames() {}
 
@@ -93,11 +96,20 @@ public final class TypeNames {
     return !fixed.matches() ? 0 : fixed.group(1) == null ? 1 : Integer.parseInt(fixed.group(1));
   }
 
+  /** Returns the error for the types of a time of day. */
+  public static TableException noTime() {
+    return SqlState.FEATURE_NOT_SUPPORTED.error(
+        "the type TIME is not supported: use TIMESTAMP for a date with its time, or TEXT for a time"
+            + " of day such as '13:45:00'");
+  }
+
   /** Like {@link #parse}, for a result of {@link #read}. */
   static Type ofColumn(String written) {
 
     Type type = of(written);
-    if (type == null) {
+    if (TIME.matcher(written).matches()) {
+      throw noTime();
+    } else if (type == null) {
       throw SqlState.FEATURE_NOT_SUPPORTED.error(
           "unknown type '%s': there are BOOLEAN, SMALLINT, INTEGER, BIGINT, REAL, DOUBLE, NUMERIC,"
               + " NUMERIC(p,s), DATE, TIMESTAMP, TIMESTAMPTZ, TEXT, VARCHAR(n), CHAR(n), BYTEA",
