@@ -230,7 +230,10 @@ return Promise.all(['bytes', 'results', 'format'].map(name => import(`/console/$
     [rounder(['2026'])('2026'), '2026'],
     [saved('NUMERIC', digits), digits],
     [saved('NUMERIC', '-Infinity'), '-Infinity'],
-    [saved('F64', '1.8758888999999623e+5'), '187588.88999999623'],
+    [saved('F64', '1.8758888999999623e+5'), '187588.89'],
+    [saved('F64', '3.141592653589793'), '3.141592653589793'],
+    [saved('F64', '100000000000001'), '100000000000001'],
+    [saved('F64', null), ''],
     [saved('F64', '1e+15'), '1000000000000000'],
     [saved('F64', '1e+300'), '1e+300'],
     [saved('F64', '-0'), '-0'],
@@ -352,7 +355,7 @@ return Promise.all(['bytes', 'results', 'format'].map(name => import(`/console/$
   }
 
   @Test
-  void sums_areShownAndSavedAsTheServerGivesThem(@TempDir Path folder) throws IOException {
+  void sums_areShownAndSavedWithoutRoundingErrors(@TempDir Path folder) throws IOException {
     String file = "year,price\n" + "2026,187.58\n".repeat(1000) + "2026,8.89\n";
     call("TABLE.LOAD", "sales", file, "TYPE", "price", "DECIMAL(9,2)");
     call("TABLE.LOAD", "inferred", file);
@@ -362,7 +365,7 @@ return Promise.all(['bytes', 'results', 'format'].map(name => import(`/console/$
             + " sales");
     browser.sees("187,588.89\t187,588.89");
     assertThat(browser.download("Save as CSV", folder, "result.csv"))
-        .isEqualTo("s,f\r\n187588.89,187588.88999999623\r\n");
+        .isEqualTo("s,f\r\n187588.89,187588.89\r\n");
 
     // A NUMERIC arrives as a string or as an integer, which may be too large for a double.
     runSql(

@@ -27,6 +27,13 @@ export const dateTime = millis => new Date(millis).toLocaleString('sv'); // as i
  */
 export const float = text => (/\d/.test(text) && text !== '-0' ? String(Number(text)) : text);
 
+/** Rounds a float to 11 digits if the rest looks like the error of a long sum: 187588.88999999623 becomes 187588.89. */
+export function denoised(text) {
+  const number = Number(text);
+  const rounded = Number(number.toPrecision(11));
+  return !Number.isInteger(number) && Math.abs(rounded - number) < Math.abs(number) * 1e-13 ? String(rounded) : text;
+}
+
 /** An exact number with all its digits, which a double could not hold. A whole one is not grouped, since it may be a year or an ID. */
 export const decimal = text => text.replace(/\d+(?=\.)/, digits => count(BigInt(digits)));
 

@@ -1,6 +1,6 @@
 // Results in a grid, and as files.
 import {decode, escaped, preview, toArray, utf8} from './bytes.js';
-import {decimal, float, rounder} from './format.js';
+import {decimal, denoised, float, rounder} from './format.js';
 import {useAction} from './hooks.js';
 import {html, Icon} from './ui.js';
 
@@ -40,13 +40,13 @@ const json = value => (Array.isArray(value) ? `[${value.map(json).join(',')}]`
   : typeof value === 'string' ? utf8(JSON.stringify(decode(value) ?? escaped(value)))
   : value instanceof Error ? utf8(JSON.stringify({error: value.message})) : String(value));
 
-/** The files for the reply to a query. Numbers keep all their digits. */
+/** The files for the reply to a query. CSV is for spreadsheets, so it drops the rounding errors of floats. */
 export function tableFiles([names, types, rows]) {
   const typed = row => row.map((cell, at) => (cell === null ? null : valueOf(cell, types[at])));
   const keys = names.map((name, at) => json(names.indexOf(name) === at ? name : `${name}_${at + 1}`));
   const member = (cell, at) => `${keys[at]}:${isNumber(types[at]) && /^-?\d/.test(cell) ? cell : json(cell)}`; // inf and nan are strings
   return {
-    csv: () => csv([names, ...rows.map(typed)]),
+    csv: () => csv([names, ...rows.map(row => typed(row).map((cell, at) => (isFloat(types[at]) ? denoised(cell) : cell)))]),
     json: () => `[${rows.map(row => `\n{${typed(row).map(member).join(',')}}`).join(',')}\n]\n`,
   };
 }
