@@ -34,11 +34,8 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,9 +47,6 @@ final class ConfigLoader {
   static final String STDIN = "standard input";
 
   private static final int INCLUDE_DEPTH_MAX = 32;
-
-  /** Characters that come with text from a web page: invisible ones, and typographic quotes. */
-  private static final Pattern PASTED = Pattern.compile("[\\p{Zs}\\p{Cf}\\p{Pi}\\p{Pf}&&[^ ]]");
 
   private final Object[] values = new Object[Directive.all().size()];
   private final @Nullable Origin[] origins = new Origin[values.length];
@@ -299,11 +293,9 @@ final class ConfigLoader {
 
   /** Points out a likely cause of an error that is hard to see in the statement itself. */
   private static String hint(SourceLine line) {
-    Matcher pasted = PASTED.matcher(String.join(" ", line.words()));
-    if (pasted.find()) {
-      int character = pasted.group().codePointAt(0);
-      return String.format(
-          Locale.ROOT, " (the line has a %s, U+%04X)", Character.getName(character), character);
+    String pasted = Spelling.pastedCharacter("the line", String.join(" ", line.words()));
+    if (!pasted.isEmpty()) {
+      return pasted;
     }
     return line.arguments().contains("#") ? " (a comment needs a line of its own)" : "";
   }

@@ -11,11 +11,13 @@ import com.fasterxml.jackson.dataformat.yaml.YAMLParser;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.ConfigText;
+import io.hydrion.util.text.Spelling;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,6 +35,7 @@ public final class StructuredParser {
       Set.of("server", "storage", "persistence", "cluster", "logging");
 
   private final String file;
+  private final byte[] content;
   private final JsonParser in;
   private final Consumer<SourceLine> consumer;
   private int values;
@@ -40,7 +43,9 @@ public final class StructuredParser {
   /** Whether the current directive takes words such as the password True or the rule on. */
   private boolean keepsBooleans;
 
-  private StructuredParser(String file, JsonParser in, Consumer<SourceLine> consumer) {
+  private StructuredParser(
+      String file, byte[] content, JsonParser in, Consumer<SourceLine> consumer) {
+    this.content = content;
     this.file = file;
     this.in = in;
     this.consumer = consumer;
@@ -74,11 +79,11 @@ public final class StructuredParser {
                 .build()
             : YAMLFactory.builder().enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION).build();
     try (JsonParser in = factory.createParser(content)) {
-      new StructuredParser(file, in, consumer).parseDocument();
+      new StructuredParser(file, content, in, consumer).parseDocument();
     } catch (JsonProcessingException e) {
       int line = e.getLocation() == null ? 0 : Math.max(0, e.getLocation().getLineNr());
       Origin origin = new Origin(ConfigLoader.FILE, file, line, lineOf(content, line));
-      throw new ConfigException(firstLine(e.getOriginalMessage()), origin, null);
+      throw new ConfigException(firstLine(e.getOriginalMessage()) + hint(content), origin, null);
     } catch (IOException e) {
       throw new ConfigException(file + ": " + OsErrors.text(e));
     }
@@ -207,7 +212,18 @@ public final class StructuredParser {
     int line = in.currentTokenLocation().getLineNr();
     Origin origin =
         new Origin(ConfigLoader.FILE, file, Math.max(0, line), text == null ? "" : text);
-    return new ConfigException(message, origin, null);
+    return new ConfigException(message + hint(content), origin, null);
+  }
+
+  /** Looks at all lines but comments, since a parser may fail only some lines after the cause. */
+  private static String hint(byte[] content) {
+    List<String> lines = ConfigText.decode(content).lines().toList();
+    return IntStream.range(0, lines.size())
+        .filter(i -> !lines.get(i).strip().startsWith("#"))
+        .mapToObj(i -> Spelling.pastedCharacter("line " + (i + 1), lines.get(i)))
+        .filter(hint -> !hint.isEmpty())
+        .findFirst()
+        .orElse("");
   }
 
   private static String lineOf(byte[] content, int number) {

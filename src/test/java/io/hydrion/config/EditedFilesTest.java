@@ -15,6 +15,7 @@ import java.util.Map;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests configuration files as editors and shells save them. */
 class EditedFilesTest {
@@ -60,5 +61,28 @@ class EditedFilesTest {
   void error_namesACauseThatIsHardToSee(String line, String cause) throws IOException {
     Path file = write("redis.conf", line, StandardCharsets.UTF_8);
     assertThatThrownBy(() -> Config.builder().file(file).build()).hasMessageContaining(cause);
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "maxmemory:_1gb",
+        "port: 0\nmaxmemory:_1gb\ndatabases: 2",
+        "server:\n__port: 0",
+        "maxmemory: 1_gb"
+      })
+  void noBreakSpaceInYaml_isNamed(String text) throws IOException {
+    Path file = write("a.yaml", text.replace('_', '\u00a0'), StandardCharsets.UTF_8);
+    assertThatThrownBy(() -> Config.builder().file(file).build())
+        .hasMessageContaining("NO-BREAK SPACE");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"user_a on", "user a on_nopass"})
+  void noBreakSpaceInAnAclFile_isNamed(String text) throws IOException {
+    Path file = write("users.acl", text.replace('_', '\u00a0'), StandardCharsets.UTF_8);
+    Config.Builder config = Config.builder().port(0).set("aclfile", file.toString());
+    assertThatThrownBy(() -> Hydrion.start(config.build()).close())
+        .hasMessageContaining("NO-BREAK SPACE");
   }
 }

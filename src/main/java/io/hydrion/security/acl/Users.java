@@ -16,6 +16,7 @@ import io.hydrion.util.io.AtomicFile;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.ConfigText;
 import io.hydrion.util.text.QuotedWords;
+import io.hydrion.util.text.Spelling;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -495,7 +496,12 @@ public final class Users {
       number++;
       String trimmed = OUTER_BLANKS.matcher(line).replaceAll("");
       if (!trimmed.isEmpty()) {
+        int before = errors.length();
         loadLine(trimmed, name + ":" + number, number, loaded, errors);
+        String hint = Spelling.pastedCharacter("the line", ConfigText.fromByteString(trimmed));
+        if (errors.length() > before && !hint.isEmpty()) {
+          errors.append(hint.strip()).append(' ');
+        }
       }
     }
     if (!errors.isEmpty()) {

@@ -2,15 +2,32 @@ package io.hydrion.util.text;
 
 import io.hydrion.util.Bytes;
 import java.util.Collection;
+import java.util.Locale;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
-/** Finds the name that a mistyped word was meant to be. */
+/** Explains mistyped text: the name that was meant, or a character that is hard to see. */
 public final class Spelling {
   private static final int EDITS_MAX = 3;
 
   /** A suggestion may differ from the typed word by one edit per this many letters. */
   private static final int LETTERS_PER_EDIT = 4;
 
+  /** Characters that come with text from a web page: invisible ones, and typographic quotes. */
+  private static final Pattern PASTED = Pattern.compile("[\\p{Zs}\\p{Cf}\\p{Pi}\\p{Pf}&&[^ ]]");
+
   private Spelling() {}
+
+  /** A remark to append to an error, such as {@code (line 2 has a NO-BREAK SPACE…)}; or nothing. */
+  public static String pastedCharacter(String place, String text) {
+    Matcher pasted = PASTED.matcher(text);
+    if (!pasted.find()) {
+      return "";
+    }
+    int character = pasted.group().codePointAt(0);
+    return String.format(
+        Locale.ROOT, " (%s has a %s, U+%04X)", place, Character.getName(character), character);
+  }
 
   /** A question to append to an error, such as {@code . Did you mean 'port'?}; or nothing. */
   public static String suggestion(String word, Collection<String> names) {

@@ -17,6 +17,8 @@ final class CsvNotes {
   /** The number of notes on single columns is limited, since a table may have a thousand. */
   private static final int COLUMN_NOTES_MAX = 20;
 
+  private static final String INTEGER = "[-+ \\d]{1,18}";
+
   private final LoadOptions options;
   private final CsvLayout layout;
   private final boolean hasHeader;
@@ -144,7 +146,14 @@ final class CsvNotes {
       return options.spell("DECIMAL", mark == DecimalMark.COMMA ? "." : ",")
           + " reads it as a number";
     } else if (text.matches("[-+]?\\d[ \\d]*(\\.\\d+)?([eE][-+]?\\d+)?")) {
-      return asType(column, text.matches("[-+ \\d]{1,18}") ? "I64" : "F64")
+      List<String> sample =
+          layout.values(column.field, hasHeader).stream().map(CsvScanner.Value::text).toList();
+      if (sample.stream().noneMatch(value -> value.matches(".*\\d.*"))) {
+        return "the values above it are no numbers";
+      }
+      boolean areIntegers =
+          text.matches(INTEGER) && sample.stream().allMatch(value -> value.matches(INTEGER));
+      return asType(column, areIntegers ? "I64" : "NUMERIC")
           + " makes it a number, which is not written the same";
     } else if (text.matches("\\d+([-/.])\\d+\\1\\d+.*")) {
       return "if it is a valid date, give its " + options.spell("DATEFORMAT");

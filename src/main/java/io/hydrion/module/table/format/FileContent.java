@@ -20,21 +20,31 @@ import org.jspecify.annotations.Nullable;
 final class FileContent {
   private static final int BUFFER = 64 << 10;
   private static final int HEAD_BYTES = 256;
+  private static final int TAR_MAGIC_OFFSET = 257;
   private static final String GZIP = "\37\213";
 
-  /** The first bytes of ZIP and xlsx, xls, Zstandard, bzip2 and xz. */
+  /** The first bytes of gzip, ZIP and xlsx, xls, Zstandard, bzip2 and xz. */
   private static final Pattern OTHER_CONTAINER =
-      Pattern.compile("PK\3\4|\320\317\21\340|\\(\265/\375|BZh.1AY&SY|\375" + "7zXZ");
+      Pattern.compile(GZIP + "|PK\3\4|\320\317\21\340|\\(\265/\375|BZh.1AY&SY|\375" + "7zXZ");
 
   private static final Pattern JSON = Pattern.compile("\\s*(\\[\\s*)?\\{\\s*[\"}]");
 
   private FileContent() {}
 
   static ByteSource unpacked(ByteSource file, Spool spool) {
+    ByteSource content = gunzipped(file, spool);
     TableException.checkFormat(
-        !OTHER_CONTAINER.matcher(head(file, 0)).lookingAt(),
+        !OTHER_CONTAINER.matcher(head(content, 0)).lookingAt() && !isTar(content),
         "the file is a workbook, an archive, or compressed other than by gzip: save it as CSV, or"
             + " unpack it");
+    return content;
+  }
+
+  private static boolean isTar(ByteSource file) {
+    return file.has(TAR_MAGIC_OFFSET, "ustar\0") || file.has(TAR_MAGIC_OFFSET, "ustar  \0");
+  }
+
+  private static ByteSource gunzipped(ByteSource file, Spool spool) {
     if (!file.has(0, GZIP)) {
       return file;
     }

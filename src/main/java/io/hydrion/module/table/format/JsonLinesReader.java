@@ -26,6 +26,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -98,7 +99,13 @@ final class JsonLinesReader extends TableFile implements TableFile.Split {
   JsonLinesReader(ByteSource source, LoadOptions options, Query query) {
     super(query);
     this.source = source;
-    this.options = options;
+    // Nothing in JSON tells whether the string "1,200" is 1.2 or 1200, so numbers must be plain.
+    CsvOptions strict =
+        new CsvOptions(
+            null, null, null, null, List.of(), null, null, Set.of(CsvOptions.Flag.STRICT));
+    this.options =
+        new LoadOptions(
+            options.format(), options.encoding(), strict, options.types(), options.syntax());
   }
 
   @Override

@@ -60,6 +60,9 @@ class SavedFilesTest extends CommandTest {
           n,s_1 200,x                      > TYPE n I64   > n,s_1200,x          >
           n,s_1,x_#DIV/0!,y                >              > n,s_1,x_#DIV/0!,y   > n is TEXT because of '#DIV/0!' in line 3: if it stands for no value, give NULL '#DIV/0!'
           n,s_1,x_#DIV/0!,y                > NULL #DIV/0! > n,s_1,x_,y          >
+          n,s_1.5,x_007,y                  >              > n,s_1.5,x_007,y     > TYPE n NUMERIC
+          n_12345678901234567890.5         >              > n_12345678901234567890.5 > TYPE n NUMERIC
+          n_12345678901234567890.5         > TYPE n NUMERIC > n_12345678901234567890.5 >
           n,s_$5,x_$7,y                    >              > n,s_$5,x_$7,y       > because of '$5' in line 2
           day,s_05.01.2026,x               >              > day,s_2026-01-05,x  > day first
           day,s_05/01/2026,x               >              > day,s_05/01/2026,x  > DATEFORMAT %d/%m/%Y or
@@ -114,6 +117,7 @@ class SavedFilesTest extends CommandTest {
           n_"1,200"                > STRICT TYPE n I64 > '1,200' is not a valid I64
           n;s_2.5;x                > DECIMAL , TYPE n F64 > line 2, column 1 (n): '2.5' is not a valid F64 with the decimal mark ','
           {"id": 1}_{"id": 2       >                  > line 2: invalid JSON
+          {"n": "1,200"}           > TYPE n F64       > '1,200' is not a valid F64
           {"id": 1}_7              >                  > line 2: each row must be a JSON object
           {"id": 1, "ID": 2}       >                  > line 1, member 'ID': the object has this member twice
           a_1                      > ENCODING none    > unknown encoding 'none'
@@ -150,6 +154,16 @@ class SavedFilesTest extends CommandTest {
     load(("\ufeff" + text).getBytes(UTF_16BE), null);
     load(gzip.toByteArray(), null);
     assertThat(table()).isEqualTo("city,n" + "_Zürich,1".repeat(4));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"257, ustar", "0, BZh91AY&SY"})
+  void archiveWithinGzip_isNamed(int offset, String magic) throws IOException {
+    ByteArrayOutputStream gzip = new ByteArrayOutputStream();
+    try (OutputStream out = new GZIPOutputStream(gzip)) {
+      out.write(Bytes.of("x".repeat(offset) + magic + "\0"));
+    }
+    assertThat(load(gzip.toByteArray(), null)).contains("an archive");
   }
 
   @Test
