@@ -292,6 +292,17 @@ final class CsvReader extends TableFile {
     if (!found.hasHeader && found.names.size() == 1) {
       return null; // empty lines at its start would be skipped, although they are NULLs
     }
+    List<String> dateFormats =
+        fields(found, targets, Type::isTime).stream()
+            .filter(field -> field.first() != null)
+            .flatMap(field -> field.datePatterns().stream())
+            .filter(pattern -> !pattern.equals(DatePattern.ISO))
+            .map(DatePattern::toString)
+            .distinct()
+            .toList();
+    if (dateFormats.size() > 1) {
+      return null; // the option gives one format for all columns
+    }
     List<Chunk> chunks = found.records.chunks();
     long start = chunks.get(from).start().offset();
     int length = Math.toIntExact(chunks.get(to - 1).end() - start);
@@ -314,7 +325,7 @@ final class CsvReader extends TableFile {
                 found.hasHeader,
                 1L,
                 csv.nulls(),
-                csv.dateFormat(),
+                dateFormats.isEmpty() ? csv.dateFormat() : dateFormats.getFirst(),
                 mark.toString(),
                 flags)
             .arguments());

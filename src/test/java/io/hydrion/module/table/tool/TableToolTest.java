@@ -298,6 +298,15 @@ class TableToolTest {
   }
 
   @Test
+  void pieces_haveTheDateFormatOfTheWholeFile() throws IOException {
+    run("CONFIG", "SET", "maxmemory", "32mb", "maxmemory-policy", "noeviction");
+    run("TABLE.CREATE t SCHEMA 1 day DATE".split(" "));
+    String file = "day\n" + "13/02/2024\n".repeat(RowGroup.ROWS) + "02/13/2024\n01/02/2024\n";
+    assertThat(load(file, "--append")).isOne();
+    assertThat(err.toString(UTF_8)).contains("'02/13/2024' is not a valid DATE like %d/%m/%Y");
+  }
+
+  @Test
   void encoding_isNamedAsAnOptionOfTheTool() throws IOException {
     String file = Files.write(directory.resolve("t.csv"), Bytes.of("city\nZürich\n")).toString();
     assertThat(runTool(server.port(), "", List.of(file))).isOne();
