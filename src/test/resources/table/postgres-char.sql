@@ -73,3 +73,7 @@ DELETE FROM d WHERE a LIKE 'a'
 SELECT *, a = 'ab ' FROM d
 SELECT attname::text, format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = 'd'::regclass AND attnum > 0 ORDER BY attnum
 SELECT column_name::text, data_type::text, character_maximum_length::int FROM information_schema.columns WHERE table_name = 'v' ORDER BY ordinal_position
+DROP VIEW w
+DROP VIEW v
+DROP TABLE d
+DROP TABLE c

@@ -148,7 +148,7 @@ class PostgresConstraintsTest extends PostgresFixture {
       assertThat(query.getMetaData().getPrecision(1)).isEqualTo(2);
       try (ResultSet rows = query.executeQuery()) {
         assertThat(rows.next()).isTrue();
-        assertThat(List.of(Bytes.string(rows.getBytes(1)), rows.getString(2)))
+        assertThat(List.of(Bytes.string(rows.getBytes(1)), Bytes.string(rows.getBytes(2))))
             .containsExactly("y ", "abc ");
       }
       StringWriter copied = new StringWriter();
