@@ -24,6 +24,7 @@ import io.hydrion.util.io.NewerFormatException;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -34,6 +35,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 
 /**
@@ -125,11 +127,6 @@ public final class TableLog {
     @Override
     public synchronized byte[] toByteArray() {
       return Heap.copy(buf, 0, count);
-    }
-
-    synchronized void free() {
-      reset();
-      buf = new byte[0];
     }
   }
 
@@ -275,12 +272,13 @@ public final class TableLog {
    */
   public static final class Insertion {
     private final Query query;
-    private final List<byte[]> groups = new ArrayList<>();
-    private final PartBuffer bytes = new PartBuffer();
-    private final ByteWriter out = new ByteWriter(bytes);
+    private final List<Group> groups = new ArrayList<>();
     private int length = 3 * Integer.BYTES;
     private long rows;
     private int version = ROWS;
+
+    /** An encoded row group, and the number of bytes that it takes in the record. */
+    public record Group(Schema schema, List<Segment> segments, int length) {}
 
     /** Creates an empty insertion, subject to the query's time and memory limits. */
     public Insertion(Query query) {
@@ -300,40 +298,104 @@ public final class TableLog {
      * @throws TableException for rows that don't fit their schema, or if a limit is exceeded
      */
     public void add(Rows group) {
+      add(encode(group, false));
+    }
+
+    /** Encodes rows for {@link #add(Group)}, on the query's threads. Thread-safe. */
+    public Group encode(Rows group) {
+      return encode(group, group.size() > Scratch.ROWS);
+    }
+
+    private Group encode(Rows group, boolean isParallel) {
       query.check();
       group.check();
-      version = version(group.schema());
-      bytes.reset();
-      try {
-        writeGroup(group, 0, out);
-        out.flush();
-      } catch (IOException e) {
-        throw new UncheckedIOException(e);
+      List<Column> columns = group.schema().columns();
+      Segment[] segments = new Segment[columns.size()];
+      IntConsumer encode =
+          i -> segments[i] = Segment.encode(group.vector(i), columns.get(i).hasDictionary());
+      if (isParallel) {
+        query.forEach(segments.length, encode);
+      } else {
+        IntStream.range(0, segments.length).forEach(encode);
       }
-      length = checkLength((long) length + bytes.size());
-      rows += group.size();
-      // Reserve twice the encoded size, because finish() copies the bytes.
-      query.budget().reserve(2L * bytes.size());
-      groups.add(bytes.toByteArray());
+      return group(group.schema(), List.of(segments));
+    }
+
+    private Group group(Schema schema, List<Segment> segments) {
+      long[] bytes = {0};
+      write(segments, (from, at, n) -> bytes[0] += n);
+      // Reserve twice the encoded size, because finish() copies the segments into the record.
+      query.budget().reserve(2 * bytes[0]);
+      return new Group(schema, segments, checkLength(bytes[0]));
+    }
+
+    /** Adds a row group that has the columns of the table. */
+    public void add(Group group) {
+      length = checkLength((long) length + group.length);
+      rows += group.segments.getFirst().size();
+      version = version(group.schema);
+      groups.add(group);
+    }
+
+    /** Adds the live rows of a table with the same columns. Whole groups keep their encoding. */
+    public void add(TableSnapshot table) {
+      Schema schema = table.schema();
+      for (RowGroup group : table.groups()) {
+        query.check();
+        if (group.live() == group.size()) {
+          add(group(schema, schema.columns().stream().map(group::segment).toList()));
+        } else if (group.live() > 0) {
+          Budget memory = query.budget().child();
+          add(liveRows(group, schema, memory));
+          memory.releaseAll();
+        }
+      }
     }
 
     public long rows() {
       return rows;
     }
 
-    /**
-     * Returns the encoded change record. This builder cannot be used afterwards: it drops its
-     * buffers, so that they can be garbage collected while the record is decoded.
-     */
-    public byte[] finish() {
-      bytes.free();
+    /** Returns the change record, which shares the segments instead of decoding them again. */
+    public Part finish() {
       byte[] part = Heap.newBytes(length);
       ByteBuffer body = ByteBuffer.wrap(part).order(ByteOrder.LITTLE_ENDIAN);
       int deletedRanges = 0;
       body.putInt(version).putInt(deletedRanges).putInt(groups.size());
-      groups.forEach(body::put);
-      groups.clear();
-      return part;
+      List<List<Segment>> all = groups.stream().map(Group::segments).toList();
+      all.forEach(segments -> write(segments, body::put));
+      return new Part(
+          part, true, table -> all.forEach(group -> table.insert(group.getFirst().size(), group)));
+    }
+
+    /** Receives a range of an array. */
+    private interface Sink {
+      void put(byte[] from, int at, int n);
+    }
+
+    private static void write(List<Segment> group, Sink to) {
+      OutputStream stream =
+          new OutputStream() {
+            @Override
+            public void write(int b) {
+              to.put(new byte[] {(byte) b}, 0, 1);
+            }
+
+            @Override
+            public void write(byte[] from, int at, int n) {
+              to.put(from, at, n);
+            }
+          };
+      ByteWriter out = new ByteWriter(stream, 16 * BUFFER);
+      try {
+        out.write(group.getFirst().size());
+        for (Segment segment : group) {
+          SegmentCodec.write(segment, out);
+        }
+        out.flush();
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
     }
   }
 

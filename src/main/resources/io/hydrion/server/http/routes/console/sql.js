@@ -1,6 +1,7 @@
 // SQL with a grid, a chart and the plan, and the loading of files.
-import {call, Failure, toMap} from './api.js';
+import {call, Failure, toMap, withDoubt} from './api.js';
 import {decode, escaped, fromArray, message, preview, unescaped, utf8} from './bytes.js';
+import {words} from './commands.js';
 import {ask} from './dialog.js';
 import {Editor} from './editor.js';
 import {count, counted, nanos, size} from './format.js';
@@ -33,7 +34,7 @@ function placeOf({message}) {
 /** Rewords the error for a missing table. SQL reads a name without quotes in lower case, so the table may only seem to be missing. */
 function explained(error, tables = []) {
   const [, missing] = /^ERR relation "(.*)" does not exist/.exec(error.message) ?? [];
-  const similar = tables.map(({name}) => decode(name)).find(name => name !== missing && name?.toLowerCase() === missing);
+  const similar = missing && tables.map(({name}) => decode(name)).find(name => name !== missing && name?.toLowerCase() === missing.toLowerCase());
   return missing ? new Failure(`ERR This store has no table ${missing}.${similar ? ` Write "${similar}" with its double quotes.` : ''}`) : error;
 }
 
@@ -44,8 +45,7 @@ function Result({result: {reply, keys, statement, store, millis, isPlan}}) {
   const rows = allRows.slice(0, ROWS_MAX);
   const device = plan.data?.trim().split('\n').at(-1);
   const [error, setError] = useState(null);
-  const whole = async () => tableFiles(
-    allRows.length > ROWS_MAX ? await call(['TABLE.SQL_RO', keys.length, ...keys, statement], {store}) : reply, /\b(SUM|AVG)\s*\(/i.test(statement));
+  const whole = async () => tableFiles(allRows.length > ROWS_MAX ? await call(['TABLE.SQL_RO', keys.length, ...keys, statement], {store}) : reply);
   const tools = html`
     ${device && html`<span title=${device}><${Badge} tone="accent">${device.startsWith('GPU') ? 'GPU' : 'CPU'}<//></span>`}
     <div class="tabs">${['Grid', 'Chart', 'Plan'].map(name => html`<button aria-current=${name === tab} onClick=${() => setTab(name)}>${name}</button>`)}</div>
@@ -92,7 +92,7 @@ export function Sql({store, table}) {
     } catch (error) {
       setState(signal.aborted
         ? {error: isChange && new Failure('ERR Stopped waiting. The statement may have run.')}
-        : {error: explained(error, tables.data?.leaves), place: placeOf(error)});
+        : {error: explained(isChange ? withDoubt(error) : error, tables.data?.leaves), place: placeOf(error)});
     }
   });
   const edit = change => {
@@ -106,12 +106,16 @@ export function Sql({store, table}) {
   const load = file => file && ask({
     title: `Load ${file.name}`, confirm: 'Load',
     text: `${size(file.size)}. A new table gets the columns of the file; if the table exists, the rows are appended.`,
-    fields: [{label: 'Table', value: utf8(file.name.replace(/\.[^.]*$/, '').replace(/[^\p{L}\p{N}_]/gu, '_'))}],
-    action: async name => {
+    fields: [
+      {label: 'Table', value: utf8(file.name.replace(/\.[^.]*(\.gz)?$/i, '').replace(/[^\p{L}\p{N}_]/gu, '_'))},
+      {label: 'Options', placeholder: 'those of TABLE.LOAD, such as ENCODING windows-1252'},
+    ],
+    action: async (name, options) => {
       if (file.size > FILE_MAX) {
         throw new Failure(`ERR The console takes files of up to ${size(FILE_MAX)}. Use hydrion table load.`);
       }
-      const [rows, note] = [await call(['TABLE.LOAD', name, fromArray(new Uint8Array(await file.arrayBuffer())), 'APPEND'], {store})].flat();
+      const content = fromArray(new Uint8Array(await file.arrayBuffer()));
+      const [rows, note] = [await call(['TABLE.LOAD', name, content, ...words(decode(options))], {store})].flat();
       setState({done: `${escaped(name)} is loaded: ${counted(rows, 'row')}.${note ? ` ${message(note)}.` : ''}`});
       choose(name);
     },
