@@ -45,9 +45,18 @@ public final class Optimizer {
 
   /** Optimizes a plan with estimates that the caller goes on to use. */
   public static Plan optimize(Plan plan, Estimates estimates) {
+    if (plan instanceof Plan.Project project && onlyDeclaresChars(project)) {
+      return optimize(project.input(), estimates);
+    }
     Optimizer optimizer = new Optimizer(plan, estimates);
     Plan pushed = optimizer.push(optimizer.sharing.inline(plan), List.of());
     return ColumnPruner.prune(optimizer.sharing.removeSingleUses(pushed));
+  }
+
+  private static boolean onlyDeclaresChars(Plan.Project project) {
+    return !project.charTypes().isEmpty()
+        && project.expressions().equals(project.input().columns())
+        && project.names().equals(project.input().fields().stream().map(Field::name).toList());
   }
 
   /** Applies conditions to a plan, pushing them as far down as possible. */
