@@ -238,7 +238,7 @@ class SettingsTest {
             + other
             + "\nuser alice on\nrename-command DEBUG \"\"\nmaxmemory 1mb # not a comment\n");
     assertThatThrownBy(() -> Config.builder().file(file).build())
-        .hasMessage("wrong number of arguments");
+        .hasMessage("wrong number of arguments (a comment needs a line of its own)");
     Files.writeString(
         file,
         "# top\ninclude " + other + "\nuser alice on\nrename-command DEBUG \"\"\nmaxmemory 1mb\n");
