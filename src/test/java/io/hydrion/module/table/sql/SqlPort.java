@@ -116,12 +116,7 @@ final class SqlPort implements AutoCloseable {
     ArrowWriter.write(CpuEngine.execute(new Scan(name, table), Query.unlimited()), rows);
     assertThat(
             CommandTest.run(
-                server.client(),
-                "TABLE.LOAD",
-                name,
-                Bytes.string(rows.toByteArray()),
-                "APPEND",
-                "STRICT"))
+                server.client(), "TABLE.LOAD", name, Bytes.string(rows.toByteArray()), "APPEND"))
         .isEqualTo(table.snapshot().rows());
   }
 
