@@ -14,20 +14,24 @@ import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
 /** The {@code hydrion import} command, which runs a {@link LiveImport}. */
 @Command(
     name = "import",
     sortOptions = false,
     description =
-        "Copies a running Redis or Valkey, or a cluster of them, into an empty server or cluster,"
-            + " and follows its writes. After Enter, it compares all keys and ends.")
+        "Copies a running Redis, Valkey or Hydrion into an empty server, group or cluster, and"
+            + " follows and compares its writes. It ends after Enter.")
 public final class ImportTool extends Tool {
   private static final Pattern ADDRESS = Pattern.compile(".+:\\d{1,5}");
 
@@ -82,6 +86,27 @@ public final class ImportTool extends Tool {
       description = "also end when the source has had no writes for this long")
   private int idleSeconds;
 
+  @Option(
+      names = "--switch",
+      description = "at the end, pause the source's writes for good, and run the COMMAND")
+  private boolean switches;
+
+  @Option(
+      names = "--skip-consumer-groups",
+      description = "leave the consumer groups of events behind, as a sharded target requires")
+  private boolean skipsGroups;
+
+  @Option(
+      names = "--spool-dir",
+      paramLabel = "FOLDER",
+      description = "where data waits for the target; default: the folder for temporary files")
+  private Path spoolDirectory = Path.of(System.getProperty("java.io.tmpdir"));
+
+  @Parameters(
+      paramLabel = "COMMAND",
+      description = "after --, the program and arguments that point the clients at the target")
+  private List<String> command = new ArrayList<>();
+
   private final InputStream in;
 
   public ImportTool(PrintStream out, InputStream in) {
@@ -97,6 +122,10 @@ public final class ImportTool extends Tool {
   protected @Nullable String validate() {
     if (!ADDRESS.matcher(from).matches()) {
       return "--from needs HOST:PORT";
+    } else if (!command.isEmpty() && !switches) {
+      return "a COMMAND needs --switch";
+    } else if (!Files.isDirectory(spoolDirectory)) {
+      return "--spool-dir needs a folder that exists";
     }
     String problem = sourceTls().validate();
     return problem == null ? server.validate() : problem.replace("--", "--from-");
@@ -116,7 +145,11 @@ public final class ImportTool extends Tool {
               new SentinelOptions(fromPrimaryName, fromSentinelPassword));
       run(
           new LiveImport(
-              source, Deployment.of(server), new Progress(out::println, Clock.system())));
+              source,
+              Deployment.of(server),
+              new LiveImport.Options(
+                  users, idleSeconds, switches, command, skipsGroups, spoolDirectory),
+              new Progress(out::println, Clock.system())));
       return 0;
     } catch (IOException e) {
       out.println("The import has failed: " + Printable.line(OsErrors.textWithFile(e)));
@@ -129,7 +162,7 @@ public final class ImportTool extends Tool {
     Runtime.getRuntime().addShutdownHook(hook);
     Thread keyboard = Thread.ofPlatform().daemon().start(() -> awaitEnter(running));
     try {
-      running.run(users, idleSeconds);
+      running.run();
     } finally {
       keyboard.interrupt();
       try {

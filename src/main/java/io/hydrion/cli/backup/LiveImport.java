@@ -1,168 +1,212 @@
 package io.hydrion.cli.backup;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.hydrion.util.Bytes;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.time.Clock;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.stream.IntStream;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Copies a running Redis or Valkey server or cluster into an empty deployment, then replays the
- * source's writes until they stop and all keys match. One thread runs the import; any thread may
- * close it.
+ * Copies a running Redis, Valkey or Hydrion into an empty deployment, and replays and compares the
+ * source's writes until the clients switch. One thread runs the import; any thread may close it.
  */
 public final class LiveImport implements Closeable {
-  private static final long TICK_MILLIS = 250;
-  private static final long POLL_MILLIS = 5;
+  private static final long TICK_MILLIS = 20;
+  private static final long ACKNOWLEDGE_MILLIS = 250;
 
-  /**
-   * How long status queries to the source or target may keep failing before the import gives up.
-   */
-  private static final long SILENCE_MILLIS = 180_000;
+  /** How often Enter tries to end the import, and the time between two attempts. */
+  private static final int ATTEMPTS_MAX = 5;
+
+  private static final long RETRY_MILLIS = 1000;
 
   /** The first Redis major version that propagates absolute expiry times and has PEXPIRETIME. */
   private static final int VERSION_MIN = 7;
 
-  private final Deployment source;
-  private final Deployment target;
-  private final Progress progress;
-  private final List<ShardFollower> followers = new CopyOnWriteArrayList<>();
-  private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
-  private volatile boolean isEndWanted;
-
-  @GuardedBy("this")
-  private boolean hasSetImportMode;
-
-  @GuardedBy("this")
-  private boolean isClosed;
-
   /**
-   * The connections for querying the replication offsets of the source's primaries. Null before the
-   * first query and after a failure.
+   * @param idleSeconds finish without Enter once the source has had no writes for this long; 0
+   *     disables that
+   * @param switches whether to pause the source's writes at the end, and leave them paused
+   * @param command the program and arguments that point the clients at the target; may be empty
+   * @param skipsGroups whether to leave the consumer groups of events behind
    */
-  private @Nullable CommandRouter control;
+  public record Options(
+      UserRules.Mode users,
+      int idleSeconds,
+      boolean switches,
+      List<String> command,
+      boolean skipsGroups,
+      Path spoolDirectory) {}
 
-  /** The {@link #revisions} of the source before its snapshots. */
-  private List<String> firstRevisions = List.of();
-
-  public LiveImport(Deployment source, Deployment target, Progress progress) {
-    this.source = source;
-    this.target = target;
-    this.progress = progress;
+  /** Connections to both sides, from the check that has found the target complete. */
+  private record Complete(CommandRouter from, CommandRouter to, long keys) implements Closeable {
+    @Override
+    public void close() {
+      from.close();
+      to.close();
+    }
   }
 
-  /**
-   * Asks the import to verify the target and finish, once the snapshots have been copied. May be
-   * called from any thread.
-   */
+  private final Deployment source;
+  private final Deployment target;
+  private final Options options;
+  private final Progress progress;
+  private final SourcePause pause;
+  private final List<ShardImport> shards = new CopyOnWriteArrayList<>();
+
+  /** Completes with the first failure of a thread of this import. */
+  private final CompletableFuture<Throwable> failure = new CompletableFuture<>();
+
+  private volatile boolean isEndWanted;
+  private volatile boolean isStopped;
+
+  /** The process of {@link Options#command}, once it has been started. */
+  private @Nullable Process command;
+
+  /** The addresses of the target's nodes that are in import mode. */
+  @GuardedBy("this")
+  private final Set<String> importing = new TreeSet<>();
+
+  public LiveImport(Deployment source, Deployment target, Options options, Progress progress) {
+    this.source = source;
+    this.target = target;
+    this.options = options;
+    this.progress = progress;
+    pause = new SourcePause(source, progress);
+  }
+
+  /** Asks the import to finish, once all keys have been compared. Any thread may call it. */
   public void finish() {
     isEndWanted = true;
   }
 
-  /**
-   * Runs the import and returns when the target has been verified.
-   *
-   * @param idleSeconds finish automatically after the source has had no writes for this many
-   *     seconds; 0 disables that
-   */
-  public void run(UserRules.Mode userMode, int idleSeconds) throws IOException {
+  /** Runs the import, and returns when the target has everything on its disk. */
+  public void run() throws IOException {
     ShardMap map = source.map().requireServed();
-    checkSource(map, userMode);
+    checkSource(map);
     Destination destination = new Destination(target, progress);
+    FinalCheck check;
+    ImportedUsers users;
+    boolean copiesGroups;
     try (CommandRouter from = new CommandRouter(source, map);
         CommandRouter to = destination.newRouter(client -> {})) {
-      firstRevisions = revisions(from);
+      SettingsReport.print(from, to, progress);
+      check = new FinalCheck(from, to, destination);
+      users = new ImportedUsers(target, to, options.users, progress);
+      copiesGroups = !options.skipsGroups && !to.map().isCluster();
+      requireGroupsFit(Destination.groups(from.primaries().getFirst()) > 0, to);
       Set<Integer> databases = from.databases();
       destination.stores.check(to, TargetStores.numbers(from.primaries().getFirst()), databases);
       destination.stores.suspendOwn(to, databases);
     }
-    long compared;
-    ScheduledExecutorService timer =
-        Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().factory());
+    boolean isComplete = false;
     try {
-      map.slots().forEach(slots -> follow(slots, destination));
-      timer.scheduleWithFixedDelay(
-          () -> followers.forEach(ShardFollower::acknowledge),
-          0,
-          TICK_MILLIS,
-          TimeUnit.MILLISECONDS);
-      compared = watch(destination, idleSeconds * 1000L);
-      try (CommandRouter to = destination.newRouter(client -> {})) {
-        destination.stores.finish(to);
-        destination.persist(to);
+      map.slots().forEach(slots -> follow(slots, destination, copiesGroups));
+      start(this::acknowledge);
+      awaitCopy(destination);
+      try (CommandRouter from = new CommandRouter(source, source.map())) {
+        users.update(from, false);
+      }
+      try (Complete complete =
+          watch(new Switchover(source, shards, check, failure, progress), destination, users)) {
+        stop();
+        destination.stores.finish(complete.to);
+        endImportMode(complete.to);
+        users.update(complete.from, true);
+        if (options.switches) {
+          pause.keep(this::startCommand);
+        }
+        isComplete = true;
+        conclude(complete, destination);
       }
     } catch (IOException e) {
-      followers.forEach(ShardFollower::close);
-      destination.stores.abandon(target);
-      progress.say("The target is not a complete copy. Empty it before the next attempt.");
+      if (!isComplete) {
+        pause.close();
+        stop();
+        destination.stores.abandon(target);
+        progress.say("The target is not a complete copy. Empty it before the next attempt.");
+      }
       throw e;
     } finally {
-      timer.shutdown();
-      dropControl();
       close();
     }
-    if (userMode != UserRules.Mode.SKIP) {
-      try (CommandRouter from = new CommandRouter(source, source.map())) {
-        UserRules.of(from.primaries(), progress).create(target, userMode, progress);
-      }
-    }
-    progress.say("The import is complete: all " + compared + " keys are the same.");
   }
 
-  private void checkSource(ShardMap map, UserRules.Mode userMode) throws IOException {
+  private void checkSource(ShardMap map) throws IOException {
     try (CommandRouter from = new CommandRouter(source, map);
         CommandRouter to = new CommandRouter(target, target.map().requireServed())) {
       Set<String> targetIds = new HashSet<>();
       for (NodeClient node : to.primaries()) {
-        targetIds.add(node.fields("INFO", "server").getOrDefault("run_id", ""));
+        targetIds.add(FinalCheck.runId(node));
       }
       for (NodeClient node : from.primaries()) {
-        Map<String, String> info = node.fields("INFO", "server");
-        String version = info.getOrDefault("redis_version", "0");
+        String version = node.fields("INFO", "server").getOrDefault("redis_version", "0");
         if (Integer.parseInt(version.split("\\.", -1)[0]) < VERSION_MIN) {
           throw new TransferException("the source has version " + version + ", but 7.0 is needed");
-        } else if (targetIds.contains(info.get("run_id"))) {
+        } else if (targetIds.contains(FinalCheck.runId(node))) {
           throw new TransferException("the source is the target");
-        } else if (userMode != UserRules.Mode.SKIP) {
+        } else if (options.users != UserRules.Mode.SKIP) {
           node.call("ACL", "LIST"); // fail early if the permission to list users is missing
         }
-        if (!NodeClient.list(node.attempt("EVENT.READALL", "COUNT", "1")).isEmpty()) {
-          progress.say(
-              node.address + " has events, which an import does not copy. A backup contains them.");
-        }
+      }
+      if (options.switches) {
+        SourcePause.check(from);
       }
     }
   }
 
-  private void follow(BitSet slots, Destination destination) {
-    ShardFollower follower =
-        new ShardFollower(
-            source, slots, destination, destination.newRouter(this::beginImport), progress);
-    followers.add(follower);
-    Thread.ofVirtual()
+  private void requireGroupsFit(boolean hasGroups, CommandRouter to) throws TransferException {
+    if (hasGroups && !options.skipsGroups && to.map().isCluster()) {
+      throw new TransferException(
+          "the source has consumer groups of events, which a sharded cluster cannot have. To move"
+              + " everything else, add --skip-consumer-groups");
+    }
+  }
+
+  // ---- following
+
+  private void follow(BitSet slots, Destination destination, boolean copiesGroups) {
+    ReplicationLink link = new ReplicationLink(source, slots, options.spoolDirectory, progress);
+    CommandRouter router = destination.newRouter(this::beginImport);
+    EventFollower events = new EventFollower(slots, router, copiesGroups, options.spoolDirectory);
+    ShardImport shard =
+        new ShardImport(
+            source,
+            new ShardFollower(link, destination, router, events, progress.clock()),
+            progress);
+    shards.add(shard);
+    start(link::run);
+    start(shard::run);
+  }
+
+  private void start(ShardFollower.Step task) {
+    Thread.ofPlatform()
         .name("hydrion-import")
+        .daemon()
         .start(
             () -> {
               try {
-                follower.run();
+                task.run();
               } catch (IOException | RuntimeException | Error e) {
-                failure.compareAndSet(null, e);
+                failure.complete(e);
               }
             });
+  }
+
+  private void acknowledge() throws IOException {
+    while (!isStopped) {
+      shards.forEach(shard -> shard.follower.link.acknowledge());
+      Progress.pause(ACKNOWLEDGE_MILLIS);
+    }
   }
 
   /**
@@ -170,210 +214,202 @@ public final class LiveImport implements Closeable {
    * decide on expiry, because a write that extends a TTL may still be in flight.
    */
   private synchronized void beginImport(NodeClient node) throws IOException {
-    if (isClosed) {
+    if (isStopped) {
       throw new TransferException("the import has been stopped");
     }
-    hasSetImportMode = true;
+    importing.add(node.address);
     node.call("CONFIG", "SET", "import-mode", "yes");
     node.call("CLIENT", "IMPORT-SOURCE", "ON");
+    node.attempt("CLIENT", "NO-TOUCH", "ON"); // the comparison must not make all keys look recent
   }
 
-  /**
-   * Reports the replication lag until the import is due to finish, then verifies the target.
-   * Returns the number of keys compared.
-   */
-  private long watch(Destination destination, long idleMillis) throws IOException {
-    Clock clock = progress.clock();
-    long writes = -1;
-    long writtenMillis = 0;
-    long answeredMillis = clock.monotonicMillis();
-    while (true) {
-      tick(TICK_MILLIS);
-      long now = clock.monotonicMillis();
-      if (followers.stream().anyMatch(follower -> follower.offset() < 0)) {
-        progress.update(() -> "Copying: " + destination.keys() + " keys so far");
-        answeredMillis = now;
-        continue;
-      }
-      if (writes < 0) {
-        progress.say(
-            "Copied %s keys. When clients have stopped writing to the source, press Enter."
-                .formatted(destination.keys()));
-      }
-      if (writes != writes()) {
-        writes = writes();
-        writtenMillis = now;
-      }
-      try {
-        long lag = lag(sourceOffsets());
-        progress.update(() -> "Following: " + writes() + " writes, lag " + lag + " bytes");
-        if (isEndWanted || (idleMillis > 0 && now - writtenMillis >= idleMillis)) {
-          return verify(destination);
-        }
-        answeredMillis = now;
-      } catch (StillWrittenException e) {
-        isEndWanted = false;
-        answeredMillis = clock.monotonicMillis();
-        progress.say("Clients still write to the source. Stop them, and press Enter again.");
-      } catch (IOException e) {
-        if (e instanceof TransferException || now - answeredMillis > SILENCE_MILLIS) {
-          throw e;
-        }
-        dropControl();
-        progress.update(() -> "Following, but the lag is unknown: " + e.getMessage());
-      }
-    }
-  }
-
-  /** Sleeps briefly, then throws if a {@link ShardFollower} has failed. */
-  private void tick(long millis) throws TransferException {
-    Progress.pause(millis);
-    Throwable e = failure.get();
-    if (e != null) {
+  /** Sleeps briefly, then throws if a thread of the import has failed. */
+  private void tick() throws TransferException {
+    Progress.pause(TICK_MILLIS);
+    if (failure.isDone()) {
+      Throwable e = failure.join();
       throw new TransferException(
           e instanceof IOException io ? OsErrors.text(io) : e.toString(), e);
     }
   }
 
-  private long writes() {
-    return followers.stream().mapToLong(ShardFollower::writes).sum();
+  private long sum(ToLongFunction<ShardImport> count) {
+    return shards.stream().mapToLong(count).sum();
   }
 
-  /** Returns the current replication offset of each source primary. */
-  private long[] sourceOffsets() throws IOException {
-    CommandRouter router = control;
-    if (router == null) {
-      router = new CommandRouter(source, source.map().requireServed());
-      control = router;
-    }
-    if (!router.map().slots().equals(followers.stream().map(each -> each.slots).toList())) {
-      throw ShardFollower.resharded();
-    }
-    long[] offsets = new long[followers.size()];
-    for (int i = 0; i < offsets.length; i++) {
-      Member node = router.map().primaries().get(i);
-      NodeClient client = router.client(node);
-      ShardMap.of(client, node.host(), node.port()).requireOwn(node);
-      offsets[i] = client.infoNumber("replication", "master_repl_offset");
-    }
-    return offsets;
+  private String content(long keys) {
+    long events = sum(shard -> shard.follower.events.events());
+    return keys + " keys" + (events == 0 ? "" : " and " + events + " events");
   }
 
-  /**
-   * Returns what the primaries of a Hydrion cluster or group say of its indexes, dictionaries and
-   * views. Their changes are not in the replication stream.
-   */
-  private static List<String> revisions(CommandRouter from) throws IOException {
-    Set<String> revisions = new TreeSet<>();
-    for (NodeClient node : from.primaries()) {
-      if (node.attempt("CLUSTER", "INFO") instanceof byte[] info) {
-        Bytes.string(info)
-            .lines()
-            .filter(line -> line.startsWith("cluster_definitions_revision:"))
-            .forEach(revisions::add);
+  private void awaitCopy(Destination destination) throws IOException {
+    while (!shards.stream().allMatch(ShardImport::hasCopied)) {
+      tick();
+      progress.update(() -> "Copying: " + content(destination.keys()) + " so far");
+    }
+    progress.say("Copied " + content(destination.keys()) + ".");
+  }
+
+  /** Reports the progress until the import is due to finish and the target is complete. */
+  private Complete watch(Switchover switchover, Destination destination, ImportedUsers users)
+      throws IOException {
+    Clock clock = progress.clock();
+    boolean hasPrompted = false;
+    for (int attempts = 0; ; ) {
+      tick();
+      long lag = sum(shard -> shard.follower.link.lag());
+      if (!shards.stream().allMatch(ShardImport::isReady)) {
+        progress.update(
+            () ->
+                "Comparing: %s keys so far, lag %s bytes"
+                    .formatted(sum(ShardImport::scanned), lag));
+        continue;
+      } else if (!hasPrompted) {
+        hasPrompted = true;
+        progress.say(
+            options.switches
+                ? "All keys have been compared. To pause the source and switch, press Enter."
+                : "All keys have been compared. Stop the clients' writes, and press Enter.");
+      }
+      progress.update(
+          () -> "Following: %s writes, lag %s bytes".formatted(sum(s -> s.follower.writes()), lag));
+      long idleMillis = clock.monotonicMillis() - Switchover.lastWriteMillis(shards);
+      if (!isEndWanted && (options.idleSeconds <= 0 || idleMillis < options.idleSeconds * 1000L)) {
+        continue;
+      }
+      try {
+        return attempt(switchover, destination, users);
+      } catch (Switchover.StillWrittenException e) {
+        isEndWanted = false;
+        progress.say("Clients still write to the source. Stop them, and press Enter again.");
+      } catch (TransferException e) {
+        throw e;
+      } catch (IOException e) {
+        pause.end();
+        tick();
+        boolean givesUp = ++attempts % ATTEMPTS_MAX == 0;
+        isEndWanted &= !givesUp;
+        progress.say(
+            "The clients must stay with the source for now: %s. %s"
+                .formatted(
+                    e.getMessage(), givesUp ? "Press Enter to try again." : "Trying again."));
+        Progress.pause(RETRY_MILLIS);
       }
     }
-    return List.copyOf(revisions);
   }
 
-  private void dropControl() {
-    if (control != null) {
-      control.close();
-      control = null;
-    }
-  }
+  // ---- finishing
 
-  private long lag(long[] offsets) {
-    return IntStream.range(0, offsets.length)
-        .mapToLong(i -> Math.max(0, offsets[i] - followers.get(i).offset()))
-        .sum();
-  }
-
-  /**
-   * Waits until the target has caught up with the source's current replication offsets. Throws if a
-   * {@link ShardFollower} fails.
-   */
-  private void catchUp() throws IOException {
-    long[] offsets = sourceOffsets();
-    while (lag(offsets) > 0) {
-      tick(POLL_MILLIS);
-      progress.update(() -> "Catching up: lag " + lag(offsets) + " bytes");
-    }
-  }
-
-  /**
-   * Checks that the import still replicates from the current primaries. A primary that Sentinel has
-   * replaced may not know it yet, and would merely look idle.
-   */
-  private void requireCurrentPrimaries() throws IOException {
-    ShardMap map = source.map();
-    for (ShardFollower follower : followers) {
-      follower.requirePrimary(map);
-    }
-  }
-
-  private long verify(Destination destination) throws IOException {
-    requireCurrentPrimaries();
-    catchUp();
-    progress.say("Verifying.");
-    long writes = writes();
-    Verification.CatchUp unchanged =
-        () -> {
-          catchUp();
-          if (writes() != writes) {
-            throw new StillWrittenException();
-          }
-        };
-    try (CommandRouter from = new CommandRouter(source, source.map().requireServed());
-        CommandRouter to = destination.newRouter(target.map().requireServed(), client -> {})) {
-      Verification verification = new Verification(from, to, unchanged, progress);
-      long differences = verification.run();
-      unchanged.run();
-      requireCurrentPrimaries();
-      if (!revisions(from).equals(firstRevisions)) {
-        throw new TransferException(
-            "the indexes, dictionaries or views of the source have changed, which an import from a"
-                + " cluster cannot follow");
-      }
-      if (differences > 0) {
-        throw new TransferException(
-            "the verification has found %s differences; the target has evicted %s keys"
-                .formatted(differences, destination.evicted(to)));
-      }
-      return verification.compared();
-    }
-  }
-
-  private static final class StillWrittenException extends IOException {
-    private static final long serialVersionUID = 1;
-  }
-
-  /**
-   * Stops replicating from the source, and turns import mode off so that the target expires keys
-   * again.
-   */
-  @Override
-  public synchronized void close() {
-    isClosed = true;
-    followers.forEach(ShardFollower::close);
-    if (!hasSetImportMode) {
-      return;
-    }
-    hasSetImportMode = false;
+  private Complete attempt(Switchover switchover, Destination destination, ImportedUsers users)
+      throws IOException {
+    CommandRouter from = new CommandRouter(source, source.map().requireServed());
+    CommandRouter to = destination.newRouter(target.map().requireServed(), client -> {});
     try {
-      for (Member node : target.map().nodes()) {
-        try (NodeClient client = target.connect(node)) {
-          client.call("CONFIG", "SET", "import-mode", "no");
-        } catch (IOException e) {
-          warnOfImportMode(e);
-        }
-      }
+      users.update(from, false);
+      long keys =
+          switchover.attempt(
+              from,
+              to,
+              options.switches ? pause : null,
+              () -> hasGroups() && !options.skipsGroups && !to.map().isCluster());
+      requireGroupsFit(hasGroups(), to);
+      return new Complete(from, to, keys);
     } catch (IOException e) {
-      warnOfImportMode(e);
+      from.close();
+      to.close();
+      throw e;
     }
   }
 
-  private void warnOfImportMode(IOException e) {
-    progress.say("Run CONFIG SET import-mode no on the target, since " + e.getMessage());
+  private boolean hasGroups() {
+    return shards.stream().anyMatch(shard -> shard.follower.events.hasGroups());
+  }
+
+  /** Tells the operator to switch, or starts the command that does it. */
+  private void startCommand() throws IOException {
+    command =
+        options.command.isEmpty()
+            ? null
+            : new ProcessBuilder(options.command)
+                .redirectOutput(ProcessBuilder.Redirect.INHERIT)
+                .redirectError(ProcessBuilder.Redirect.INHERIT)
+                .start();
+    progress.say(
+        "The target is ready, %s ms after the source's writes were paused. %s"
+            .formatted(
+                pause.millis(),
+                command == null ? "Point the clients at the target now." : "Running the command."));
+  }
+
+  /** Does what is left once the clients may write to the target. */
+  private void conclude(Complete complete, Destination destination) throws IOException {
+    int status = 0;
+    if (command != null) {
+      command.getOutputStream().close();
+      status = command.onExit().join().exitValue();
+    }
+    if (options.switches) {
+      pause.retire(complete.from, command != null && status == 0);
+      progress.say("The source stays paused until it restarts. Shut it down.");
+    }
+    destination.persist(complete.to);
+    long uncompared = sum(ShardImport::uncompared);
+    if (uncompared > 0) {
+      progress.say(uncompared + " writes were replayed, but came too fast to be compared again.");
+    }
+    if (options.skipsGroups && hasGroups()) {
+      progress.say(
+          "The consumer groups were left behind. EVENT.GROUP LIST on the source shows where they"
+              + " stand.");
+    }
+    if (status != 0) {
+      throw new TransferException(
+          "the command has exited with %s. The target is complete, so point the clients at it. Or, if none has written there, run CLIENT UNPAUSE on the source's nodes"
+              .formatted(status));
+    }
+    progress.say("The import is complete: all " + content(complete.keys) + " are the same.");
+  }
+
+  /** Stops replicating from the source. */
+  private synchronized void stop() {
+    isStopped = true;
+    shards.forEach(ShardImport::close);
+  }
+
+  /** Lets the target expire keys again. */
+  private synchronized void endImportMode(CommandRouter to) throws IOException {
+    IOException failed = null;
+    for (Member node : to.map().nodes()) {
+      try {
+        if (importing.contains(node.address())) {
+          to.client(node).call("CONFIG", "SET", "import-mode", "no");
+          importing.remove(node.address());
+        }
+      } catch (IOException e) {
+        failed = e;
+      }
+    }
+    if (failed != null) {
+      throw failed;
+    }
+  }
+
+  /** Stops the import. It resumes the source's writes, unless the clients may have switched. */
+  @Override
+  public void close() {
+    pause.close();
+    synchronized (this) {
+      stop();
+      if (importing.isEmpty()) {
+        return;
+      }
+      try (CommandRouter to = new CommandRouter(target, target.map())) {
+        endImportMode(to);
+      } catch (IOException e) {
+        progress.say(
+            "Run CONFIG SET import-mode no on %s, since %s".formatted(importing, e.getMessage()));
+      }
+      importing.clear();
+    }
   }
 }

@@ -9,19 +9,16 @@ import io.hydrion.module.event.segment.EventRecord;
 import io.hydrion.module.event.service.EventReplication;
 import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.persistence.rdb.encoding.RdbString;
-import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collections;
 import java.util.HashMap;
-import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -268,7 +265,7 @@ public final class Restore {
       } else if (name.equals(EventReplication.MOMENT_FIELD)) {
         moment = EventReplication.moment(value.bytes(), value.offset(), value.length());
       }
-      List<Entry> records = new ArrayList<>();
+      EventBatch records = new EventBatch(router);
       eventsOf.forEachOwnRecord(
           name,
           value,
@@ -282,49 +279,11 @@ public final class Restore {
                 return;
               }
             }
-            byte[] copy = new byte[record.size()];
-            record.put(copy, 0);
-            records.add(new Entry(ShardMap.slot(record.streamBytes()), copy));
+            records.add(record);
             events += record.kind() == EventRecord.Kind.EVENT ? 1 : 0;
           });
-      sendEvents(records);
+      records.flush();
       progress.update(() -> "Restored " + events + " of " + events() + " events");
     }
-
-    /**
-     * Sends event records, in order, to the primaries that own their slots. Retries are safe,
-     * because a node skips records that it already has.
-     */
-    private void sendEvents(List<Entry> records) throws IOException {
-      List<Entry> left = records;
-      for (int attempt = 0; !left.isEmpty(); attempt++) {
-        Map<Member, List<Entry>> byOwner = new IdentityHashMap<>();
-        for (Entry record : left) {
-          byOwner
-              .computeIfAbsent(router.map().owner(record.slot), k -> new ArrayList<>())
-              .add(record);
-        }
-        left = new ArrayList<>();
-        IOException refusal = null;
-        for (Map.Entry<Member, List<Entry>> each : byOwner.entrySet()) {
-          ByteArrayOutputStream joined = new ByteArrayOutputStream();
-          each.getValue().forEach(record -> joined.writeBytes(record.bytes));
-          NodeClient client = router.client(each.getKey());
-          if (client.attempt("EVENT.RESTORE", joined.toByteArray()) instanceof ReplyError error) {
-            refusal = client.refusal("events", error);
-            if (!NodeClient.isTransient(error)) {
-              throw refusal;
-            }
-            left.addAll(each.getValue());
-          }
-        }
-        if (refusal != null) {
-          router.awaitRetry(attempt, refusal);
-        }
-      }
-    }
   }
-
-  /** A serialized event store record and its hash slot. */
-  private record Entry(int slot, byte[] bytes) {}
 }

@@ -2,7 +2,6 @@ package io.hydrion.cli.backup;
 
 import static java.util.Objects.requireNonNull;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.engine.Modules;
 import io.hydrion.module.search.service.IndexCommands;
@@ -10,15 +9,13 @@ import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.protocol.RespReader.ReplyError;
-import io.hydrion.replication.SnapshotTransfer;
 import io.hydrion.store.TypeRegistry;
 import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
-import io.hydrion.util.io.Disk;
+import io.hydrion.util.time.Clock;
 import java.io.Closeable;
-import java.io.EOFException;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -28,17 +25,16 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReadWriteLock;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Acts as a replica of one source primary, and replays its writes on the import target. Runs on its
- * own thread; other threads may read its offset, send acknowledgements and close it.
+ * Replays the snapshot and the writes of one source primary on the import's target. Belongs to one
+ * thread; others may read its counts and close it.
  */
 final class ShardFollower implements RdbPayloads.Sink, Closeable {
   private static final int READ_BYTES = 64 * 1024;
 
-  /** How long to keep trying to reconnect to a source primary after the replication link breaks. */
-  private static final int RESUME_SECONDS = 120;
+  /** How often a follower that waits for writes checks whether the link has been replaced. */
+  private static final long POLL_MILLIS = 100;
 
   /**
    * The commands that the source propagates on its own when keys or hash fields expire or are
@@ -57,144 +53,130 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
   private static final Set<String> KEY_IS_SECOND =
       Set.of("bitop", "xgroup", "msetex", "pfdebug", "bless");
 
-  final BitSet slots;
-  private final Deployment source;
+  /** The propagated commands that also write the key in their second argument. */
+  private static final Set<String> ALSO_WRITE_SECOND =
+      Set.of("rename", "renamenx", "smove", "lmove", "rpoplpush");
+
+  /** The propagated commands that name their destination after STORE or STOREDIST. */
+  private static final Set<String> STORING = Set.of("sort", "georadius", "georadiusbymember");
+
+  @FunctionalInterface
+  interface Step {
+    void run() throws IOException;
+  }
+
+  final ReplicationLink link;
+  final CommandRouter router;
+  final EventFollower events;
+  final ChangedKeys changed = new ChangedKeys();
+  private final BitSet slots;
   private final Destination destination;
   private final ReadWriteLock writing;
-  private final CommandRouter router;
-  private final Progress progress;
+  private final Clock clock;
   private final AtomicLong writes = new AtomicLong();
-  private volatile @Nullable NodeClient link;
-  private volatile boolean isClosed;
+  private final AtomicLong deletions = new AtomicLong();
+  private final CommandSplitter commands = new CommandSplitter(this::replay);
+  private final byte[] buffer = new byte[READ_BYTES];
+  private volatile long lastWriteMillis;
 
-  /**
-   * Whether the replication link is past the full sync, so that the primary accepts REPLCONF ACK.
-   */
-  @GuardedBy("this")
-  private boolean isStreaming;
+  /** The source's replication offset up to which the target has all writes. */
+  private long offset;
 
-  /**
-   * The source's replication offset up to which the target has all writes; -1 until the snapshot
-   * has been copied.
-   */
-  private volatile long offset = -1;
-
-  private String replicationId = "?";
   private int database;
-  private boolean isAsked;
-  private boolean isOfCluster;
 
   /** The source primary's named stores as of the current replication offset, by database number. */
   private final Map<Integer, StoreDefinition> stores = new HashMap<>();
 
   ShardFollower(
-      Deployment source,
-      BitSet slots,
+      ReplicationLink link,
       Destination destination,
       CommandRouter router,
-      Progress progress) {
-    this.source = source;
-    this.slots = slots;
+      EventFollower events,
+      Clock clock) {
+    this.link = link;
+    slots = link.slots;
     this.destination = destination;
     writing = destination.stores.writing;
     this.router = router;
-    this.progress = progress;
+    this.events = events;
+    this.clock = clock;
   }
 
-  long offset() {
-    return offset;
-  }
-
-  /** The number of writes received from the source, not counting deletions. */
+  /** The number of replayed writes, not counting deletions. */
   long writes() {
     return writes.get();
   }
 
+  /** The number of replayed deletions of keys or hash fields. */
+  long deletions() {
+    return deletions.get();
+  }
+
   /**
-   * Copies the snapshot and then replays writes indefinitely. Exits only with an exception, also
-   * when this follower is closed.
+   * When the snapshot or the latest of the {@link #writes} was replayed, by the monotonic clock.
    */
-  void run() throws IOException {
-    Disk.Input stream = copy();
-    while (true) {
-      setStreaming(true);
-      acknowledge();
-      IOException lost = follow(stream);
-      setStreaming(false);
-      stream = resume(lost);
-    }
+  long lastWriteMillis() {
+    return lastWriteMillis;
   }
 
-  private synchronized void setStreaming(boolean value) {
-    isStreaming = value;
+  private void countWrite() {
+    writes.incrementAndGet();
+    lastWriteMillis = clock.monotonicMillis();
   }
 
-  /** Sends REPLCONF ACK with the target's offset, because a primary disconnects silent replicas. */
-  synchronized void acknowledge() {
-    NodeClient primary = link;
-    if (isStreaming && primary != null) {
-      try {
-        primary.send("REPLCONF", "ACK", offset);
-        primary.flush();
-      } catch (IOException e) {
-        primary.close(); // the reading thread notices the closed link and reconnects
+  /** Records a write that is missing from the replication stream. */
+  void noteWrite(ChangedKeys.Key key) {
+    countWrite();
+    changed.add(key);
+  }
+
+  /** Copies the snapshot. */
+  void copy() throws IOException {
+    send(() -> RdbPayloads.read(link.snapshot, key -> slots.get(ShardMap.slot(key)), this));
+    events.endSnapshot();
+    offset = link.start();
+    lastWriteMillis = clock.monotonicMillis();
+  }
+
+  /**
+   * Replays the writes up to a replication offset, and none beyond.
+   *
+   * @param peer the link's connection to the primary that has reported the offset
+   */
+  void advanceTo(long end, ReplicationLink.Peer peer) throws IOException {
+    do {
+      if (offset < end && link.stream.await(POLL_MILLIS)) {
+        int n = link.stream.read(buffer, 0, (int) Math.min(buffer.length, end - offset));
+        send(() -> commands.write(buffer, 0, n));
+        events.flush();
+        offset += n;
+        link.acknowledge(offset);
       }
-    }
+      if (!link.peer().equals(peer)) {
+        throw new RetryException("the connection to the source has been replaced");
+      }
+    } while (offset < end);
   }
 
-  /**
-   * Throws if the source has failed over, after closing the link so that replication resumes from
-   * the new primary.
-   */
-  void requirePrimary(ShardMap map) throws IOException {
-    NodeClient followed = requireNonNull(link);
-    if (!followed.address.equals(map.owner(slots.nextSetBit(0)).address())) {
-      followed.close();
-      throw new IOException(followed.address + " is no longer the primary");
-    }
+  /** Runs a step that queues commands for a database of the target, and waits for their replies. */
+  void inDatabase(int number, Step step) throws IOException {
+    send(
+        () -> {
+          if (isDropped(number)) {
+            throw new RetryException("the source has dropped a store");
+          }
+          step.run();
+        });
   }
 
-  /** Connects to the current primary, and returns the fields of its reply to PSYNC. */
-  private String[] synchronize() throws IOException {
-    Member node = source.map().owner(slots.nextSetBit(0));
-    if (link != null) {
-      link.close();
-    }
-    NodeClient primary = source.connect(node);
-    link = primary;
-    if (isClosed) {
-      primary.close();
-    }
-    ShardMap map = ShardMap.of(primary, node.host(), node.port());
-    map.requireOwn(node);
-    isOfCluster = map.isCluster();
-    primary.call("REPLCONF", "capa", "eof", "capa", "psync2");
-    primary.attempt("REPLCONF", "version", SnapshotTransfer.VALKEY_VERSION);
-    primary.send("PSYNC", replicationId, offset < 0 ? -1 : offset + 1);
-    primary.flush();
-    return primary.syncReply().split(" ", -1);
-  }
-
-  private Disk.Input copy() throws IOException {
-    String[] answer = synchronize();
-    if (answer.length != 3) {
-      throw new TransferException("the source does not send a snapshot: " + answer[0]);
-    }
-    SnapshotTransfer transfer =
-        SnapshotTransfer.begin(requireNonNull(link).connection.wire(), n -> {});
-    Disk.Input stream;
+  private void send(Step step) throws IOException {
     writing.readLock().lock();
     try {
-      stream =
-          transfer.end(
-              RdbPayloads.read(transfer.input(), key -> slots.get(ShardMap.slot(key)), this));
+      step.run();
       router.flush();
     } finally {
       writing.readLock().unlock();
     }
-    replicationId = answer[1];
-    offset = Long.parseLong(answer[2]);
-    return stream;
   }
 
   @Override
@@ -240,67 +222,9 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
       addStore(StoreDefinition.of(value.text()));
     } else if (name.equals("repl-stream-db")) {
       database = Math.max(0, Integer.parseInt(value.text()));
+    } else {
+      events.auxField(name, value);
     }
-  }
-
-  /** Replays writes until the connection to the source breaks, and returns the cause. */
-  private IOException follow(Disk.Input stream) throws IOException {
-    long start = offset;
-    CommandSplitter commands = new CommandSplitter(this::replay);
-    byte[] buffer = new byte[READ_BYTES];
-    while (true) {
-      int n;
-      try {
-        n = stream.read(buffer, 0, buffer.length);
-      } catch (IOException e) {
-        return requireNonNull(link).lost(e);
-      }
-      if (n < 0) {
-        return requireNonNull(link).lost(new EOFException());
-      }
-      writing.readLock().lock();
-      try {
-        commands.write(buffer, 0, n);
-        router.flush();
-      } finally {
-        writing.readLock().unlock();
-      }
-      offset = start + commands.size();
-      if (isAsked) {
-        isAsked = false;
-        acknowledge();
-      }
-    }
-  }
-
-  /**
-   * Reconnects and resumes replication with a partial resync. A full resync is refused, because the
-   * source may have restarted empty and the target may hold the only copy.
-   */
-  private Disk.Input resume(IOException lost) throws IOException {
-    IOException why = lost;
-    for (int attempt = 0; attempt < RESUME_SECONDS && !isClosed; attempt++) {
-      String[] answer;
-      try {
-        answer = synchronize();
-      } catch (TransferException e) {
-        throw e;
-      } catch (IOException e) {
-        why = e;
-        Progress.pause(1000);
-        continue;
-      }
-      if (!answer[0].equals("CONTINUE")) {
-        throw new TransferException(
-            "the source cannot continue after a broken connection ("
-                + lost.getMessage()
-                + "): it has lost data, or its repl-backlog-size is too small");
-      }
-      replicationId = answer.length > 1 ? answer[1] : replicationId;
-      progress.say("Resumed without a gap, after " + lost.getMessage());
-      return SnapshotTransfer.stream(requireNonNull(link).connection.wire(), n -> {});
-    }
-    throw why;
   }
 
   private void replay(byte[][] words) throws IOException {
@@ -308,11 +232,17 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     if (name.equals("select")) {
       database = Integer.parseInt(lowerCase(words, 1));
     } else if (name.equals("replconf")) {
-      isAsked = true;
+      if (lowerCase(words, 1).equals("events") && events.follow(words[words.length - 1])) {
+        countWrite();
+      }
     } else if (name.equals("ping")) {
       router.ping();
     } else if (!IGNORED.contains(name)) {
-      writes.addAndGet(DELETIONS.contains(name) ? 0 : 1);
+      if (DELETIONS.contains(name)) {
+        deletions.addAndGet(words.length - 1);
+      } else {
+        countWrite();
+      }
       switch (name) {
         case "flushall", "flushdb" -> flush(name.equals("flushall"));
         case "function" -> changeFunctions(words);
@@ -350,6 +280,31 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
         default -> {
           int key = Math.min(KEY_IS_SECOND.contains(name) ? 2 : 1, words.length - 1);
           write(words[key], (Object[]) words);
+          if (!isDropped(database)) {
+            noteOtherKeys(name, words);
+          }
+        }
+      }
+    }
+  }
+
+  /** Records the keys that a command writes besides its first. */
+  private void noteOtherKeys(String name, byte[][] words) {
+    if (ALSO_WRITE_SECOND.contains(name)) {
+      changed.add(database, words[2]);
+    } else if (name.equals("move")) {
+      changed.add(Integer.parseInt(lowerCase(words, 2)), words[1]);
+    } else if (name.equals("copy")) {
+      int at = lowerCase(words, 3).equals("db") ? 4 : lowerCase(words, 4).equals("db") ? 5 : 0;
+      changed.add(at == 0 ? database : Integer.parseInt(lowerCase(words, at)), words[2]);
+    } else if (name.equals("msetex")) {
+      for (int i = 1; i < Integer.parseInt(lowerCase(words, 1)); i++) {
+        changed.add(database, words[2 + 2 * i]);
+      }
+    } else if (STORING.contains(name)) {
+      for (int i = 2; i + 1 < words.length; i++) {
+        if (lowerCase(words, i).matches("store(dist)?") && slots.get(ShardMap.slot(words[i + 1]))) {
+          changed.add(database, words[i + 1]);
         }
       }
     }
@@ -386,6 +341,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
       addStore(StoreDefinition.of(arguments));
     } else if (command.equals("store.drop") && store != null) {
       stores.remove(store.number());
+      changed.invalidate();
       dropStore(store);
     } else if (command.equals("store.alter") && !destination.stores.isDropped(store)) {
       destination.stores.alter(router, name, arguments.subList(1, arguments.size()));
@@ -414,6 +370,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
       throw resharded();
     } else if (!isDropped(database)) {
       router.write(database, slot, words);
+      changed.add(database, key);
     }
   }
 
@@ -438,7 +395,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     }
     // A flush removes the definitions too, except in a Hydrion cluster. A Redis cluster removes
     // them from one node only.
-    if ((isOfCluster || router.map().isCluster())
+    if ((link.peer().isOfCluster() || router.map().isCluster())
         && destination.defined.stream().anyMatch(each -> isAll || each == database)) {
       throw new TransferException(
           "the source has flushed a database with indexes, dictionaries or views, which an import"
@@ -469,6 +426,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     if (!hasAllSlots()) {
       throw new TransferException("one shard of the source has swapped its databases");
     }
+    changed.invalidate();
     for (NodeClient client : router.primaries()) {
       client.call((Object[]) words);
     }
@@ -494,11 +452,8 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
 
   @Override
   public void close() {
-    isClosed = true;
-    NodeClient primary = link;
-    if (primary != null) {
-      primary.close();
-    }
+    link.close();
+    events.close();
     router.close();
   }
 }

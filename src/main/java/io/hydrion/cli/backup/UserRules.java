@@ -10,9 +10,11 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /** The users of a deployment, with their rules as ACL LIST shows them. */
@@ -71,6 +73,22 @@ public final class UserRules {
     return byName.size();
   }
 
+  Set<String> names() {
+    return byName.keySet();
+  }
+
+  UserRules only(Predicate<String> names) {
+    UserRules some = new UserRules();
+    some.byName.putAll(byName);
+    some.byName.keySet().removeIf(names.negate());
+    return some;
+  }
+
+  /** Returns the users that are new, or have other rules than before. */
+  UserRules changedSince(UserRules earlier) {
+    return only(name -> !Objects.equals(byName.get(name), earlier.byName.get(name)));
+  }
+
   /** Returns the users in ACL file format. */
   byte[] file() {
     StringBuilder text = new StringBuilder();
@@ -86,6 +104,7 @@ public final class UserRules {
     Set<String> created = new TreeSet<>();
     Set<String> kept = new TreeSet<>();
     boolean isSaved = true;
+    boolean isShared = false;
     ShardMap map = target.map();
     try (CommandRouter router = new CommandRouter(target, map)) {
       // Log in to all nodes before changing any user: our own password may change, and a cluster
@@ -96,6 +115,7 @@ public final class UserRules {
           progress.say(node.address() + " has failed, and gets no users.");
         } else {
           NodeClient client = router.client(node);
+          isShared |= !map.isStandalone() && hasSecret(client);
           missing.put(client, toCreate(of(client), mode, target.user(), kept));
         }
       }
@@ -112,12 +132,18 @@ public final class UserRules {
     if (!created.isEmpty()) {
       progress.say("Users created or replaced: " + created);
     }
-    if (!isSaved) {
+    if (!isSaved && !isShared) {
       progress.say("They are in no ACL file: run CONFIG REWRITE on each node to save them.");
     }
     if (!kept.isEmpty()) {
       progress.say("Users that keep the target's own rules, without --users replace: " + kept);
     }
+  }
+
+  /** Whether a node has a cluster-secret, with which a cluster saves its users by itself. */
+  private static boolean hasSecret(NodeClient node) throws IOException {
+    List<?> pair = NodeClient.list(node.attempt("CONFIG", "GET", "cluster-secret"));
+    return !pair.isEmpty() && NodeClient.bytes(pair.getLast()).length > 0;
   }
 
   /**

@@ -2,9 +2,10 @@
  * Client-side tools that copy whole servers and clusters. {@link io.hydrion.cli.backup.Backup}
  * saves a full sync of each primary in a folder, {@link io.hydrion.cli.backup.Restore} sends such a
  * folder to an empty {@link io.hydrion.cli.backup.Deployment}, and {@link
- * io.hydrion.cli.backup.LiveImport} replicates from the primaries of a Redis or Valkey. {@link
- * io.hydrion.cli.backup.Reimport} sends a file that a node has quarantined. Backups and imports use
- * one thread per primary, and each connection is confined to one thread.
+ * io.hydrion.cli.backup.LiveImport} replicates from the primaries of a running deployment. {@link
+ * io.hydrion.cli.backup.Reimport} sends a file that a node has quarantined. A backup uses one
+ * thread per primary. An import uses two: one spools what the primary sends, and the other replays
+ * and compares it. Each connection is confined to one thread.
  */
 @NullMarked
 package io.hydrion.cli.backup;

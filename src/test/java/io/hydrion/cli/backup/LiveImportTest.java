@@ -1,6 +1,5 @@
 package io.hydrion.cli.backup;
 
-import static io.hydrion.cluster.TwoNodes.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -17,11 +16,10 @@ import java.io.ByteArrayInputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.concurrent.FutureTask;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
@@ -30,63 +28,10 @@ import redis.clients.jedis.Jedis;
  * Tests live imports from Hydrion, and also from real Redis-compatible servers if they are
  * installed.
  */
-class LiveImportTest extends Deployments {
-  private record Running(LiveImport tool, FutureTask<Boolean> result) {
-    void finish() throws Exception {
-      tool.finish();
-      assertThat(result.get(AWAIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isTrue();
-    }
-
-    void assertFailsWith(String why) {
-      assertThatThrownBy(() -> result.get(AWAIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS))
-          .hasMessageContaining(why);
-    }
-  }
-
-  /**
-   * Starts a live import, and waits until it has copied the data and is following the source's
-   * changes.
-   */
-  private Running follow(Deployment source, Hydrion target) {
-    LiveImport tool = new LiveImport(source, deployment(target.port()), progress());
-    started.add(tool);
-    FutureTask<Boolean> result =
-        new FutureTask<>(
-            () -> {
-              tool.run(UserRules.Mode.ADD, 0);
-              return true;
-            });
-    Thread.startVirtualThread(result);
-    soon().until(() -> output().contains("press Enter") || result.isDone());
-    return new Running(tool, result);
-  }
-
-  private int real(Program program, boolean isCluster) throws Exception {
-    int port = TestPorts.free();
-    String arguments = "--port %d --bind 127.0.0.1 --repl-diskless-sync-delay 0".formatted(port);
-    // PINGs would change the replication offset.
-    arguments += " --repl-ping-replica-period 3600 --repl-timeout 7200";
-    arguments += " --enable-debug-command yes";
-    if (isCluster) {
-      arguments += " --cluster-enabled yes --cluster-port " + TestPorts.free();
-    }
-    started.add(
-        RealRedis.startProgram(
-            program, Files.createTempDirectory(directory, "real"), port, arguments.split(" ")));
-    return port;
-  }
-
+class LiveImportTest extends Imports {
   private static void meet(int port, int other) {
     String bus = direct(other, "CONFIG GET cluster-port").replaceAll("\\D", "");
     direct(port, "CLUSTER MEET 127.0.0.1 " + other + " " + bus);
-  }
-
-  private static void run(int port, String... commands) {
-    for (String command : commands) {
-      assertThat(direct(port, command))
-          .as(command)
-          .doesNotContainPattern("^(ERR|MOVED|CLUSTERDOWN)");
-    }
   }
 
   private static void loadLibrary(int port) {
@@ -165,7 +110,7 @@ class LiveImportTest extends Deployments {
     assertThat(call(target, "ACL USERS")).contains("reader");
     assertThat(output())
         .contains("Resumed", "all 27 keys are the same")
-        .doesNotContain("own rules");
+        .doesNotContain("own rules", "CONFIG REWRITE");
     for (Hydrion node : nodes) {
       assertThat(direct(node.port(), "CONFIG GET import-mode")).isEqualTo("[import-mode, no]");
     }
@@ -182,7 +127,6 @@ class LiveImportTest extends Deployments {
     running.finish();
     assertThat(call(target, "MGET before a b c d")).isEqualTo("[null, 1, 2, null, null]");
 
-    printed.reset();
     call(target, "FLUSHALL");
     running = follow(deployment(source), target);
     run(source, "RENAME a b");
@@ -261,7 +205,7 @@ class LiveImportTest extends Deployments {
     Hydrion source = server();
     Running running = follow(deployment(source.port()), cluster(2).getFirst());
     run(source.port(), commands.split("; ", -1));
-    running.tool.finish();
+    running.tool().finish();
     running.assertFailsWith("flushed a database with indexes");
   }
 
@@ -273,7 +217,7 @@ class LiveImportTest extends Deployments {
     call(source, "SET a 1");
     Running running = follow(deployment(source.port()), server());
     call(source, "FLUSHALL");
-    running.tool.finish();
+    running.tool().finish();
     running.assertFailsWith("flushed a database with indexes");
   }
 
@@ -284,7 +228,7 @@ class LiveImportTest extends Deployments {
     call(source, "SET a 1");
     Running running = follow(deployment(source.port()), server());
     call(source, "FT.CREATE i SCHEMA t TEXT");
-    running.tool.finish();
+    running.tool().finish();
     running.assertFailsWith("views of the source have changed");
   }
 
@@ -323,14 +267,6 @@ class LiveImportTest extends Deployments {
       }
       assertThatCode(router::flush).doesNotThrowAnyException();
     }
-  }
-
-  @Test
-  void eventsOfTheSource_areSaidToBeLeftOut() throws Exception {
-    Hydrion source = server();
-    call(source, "EVENT.APPEND order placed");
-    follow(deployment(source.port()), server()).finish();
-    assertThat(output()).contains("has events, which an import does not copy");
   }
 
   @Test
@@ -440,38 +376,73 @@ class LiveImportTest extends Deployments {
   }
 
   @Test
-  void verification_findsEachKindOfDifference() throws Exception {
+  void comparison_findsEachKindOfDifference() throws Exception {
     Hydrion source = server();
     writeAllTypes(source.port(), "");
     run(source.port(), "SET missing 1");
+    Hydrion target = server();
+    Runnable change =
+        () ->
+            run(
+                target.port(),
+                "DEL missing",
+                "PERSIST text",
+                "LMOVE list list LEFT RIGHT",
+                "SADD set 4",
+                "ZINCRBY scores 1 a",
+                "HEXPIRE hash 10000 FIELDS 1 f",
+                "XGROUP SETID log readers 0",
+                "INCR count");
+    follow(intercepted(source.port(), "SCAN", 1, change), target)
+        .assertFailsWith("keys that differ");
+    assertThat(output().lines().filter(line -> line.startsWith("Differs: the key "))).hasSize(8);
+  }
+
+  /** Each case changes the target after the scan, and then the source. */
+  @ParameterizedTest
+  @CsvSource({
+    "APPEND a x, APPEND a y, the key a in",
+    "APPEND a x, RENAME a b, the key b in",
+    "APPEND a x, MOVE a 3, the key a in database 3",
+    "APPEND large x, APPEND large y, the key large in",
+    "FUNCTION FLUSH, PING, the functions differ"
+  })
+  void laterDifference_isFound(String onTarget, String onSource, String message) throws Exception {
+    Hydrion source = server();
+    run(source.port(), "SET a 1", "SETRANGE large 100000 x");
     loadLibrary(source.port());
     Hydrion target = server();
-    Running running = follow(deployment(source.port()), target);
-    run(
-        target.port(),
-        "DEL missing",
-        "SET extra 1",
-        "PERSIST text",
-        "LMOVE list list LEFT RIGHT",
-        "SADD set 4",
-        "ZINCRBY scores 1 a",
-        "HEXPIRE hash 10000 FIELDS 1 f",
-        "XGROUP SETID log readers 0",
-        "INCR count",
-        "FUNCTION FLUSH");
-    running.tool.finish();
-    running.assertFailsWith("found 10 differences");
-    assertThat(output()).contains("Differs: the key extra in database 0");
+    Running running = follow(deployment(source.port()), deployment(target.port()), switching());
+    run(target.port(), onTarget);
+    run(source.port(), onSource);
+    running.tool().finish();
+    assertThatThrownBy(running::finish)
+        .satisfies(e -> assertThat(output() + e.getMessage()).contains(message, "differ"));
+    assertThat(direct(source.port(), "SET resumed 1")).isEqualTo("OK");
+  }
+
+  @Integration
+  @ParameterizedTest
+  @CsvSource({"SET extra 1, extra", "DEL a, a"})
+  void otherNumberOfKeys_leadsToTheKey(String onTarget, String key) throws Exception {
+    Hydrion source = server();
+    call(source, "SET a 1");
+    Hydrion target = server();
+    Running running = follow(deployment(source.port()), deployment(target.port()), switching());
+    run(target.port(), onTarget);
+    running.tool().finish();
+    running.assertFailsWith("keys that differ");
+    assertThat(output()).contains("Differs: the key " + key + " in database 0");
   }
 
   @Test
-  void writesDuringTheVerification_keepItFollowing() throws Exception {
+  void writesAfterEnter_keepItFollowing() throws Exception {
     Hydrion source = server();
     call(source, "SET a 1");
     Hydrion target = server();
     Running running =
-        follow(intercepted(source.port(), "SCAN", 1, () -> call(source, "INCR a")), target);
-    running.tool.finish();
+        follow(intercepted(source.port(), "FUNCTION", 2, () -> call(source, "INCR a")), target);
+    running.tool().finish();
     soon().until(() -> output().contains("Clients still write"));
     call(source, "INCR a");
     running.finish();

@@ -6,11 +6,10 @@ import io.hydrion.Hydrion;
 import io.hydrion.testing.Integration;
 import java.nio.file.Files;
 import java.util.List;
-import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Test;
 
 /** Tests that backups and imports carry over search indexes and views. */
-class SearchTransferTest extends Deployments {
+class SearchTransferTest extends Imports {
   private static void run(Hydrion server, String... commands) {
     for (String command : commands) {
       assertThat(direct(server.port(), command)).as(command).matches("OK|\\d+");
@@ -58,17 +57,7 @@ class SearchTransferTest extends Deployments {
         "FT.DICTADD i a b",
         "HSET a t x g y",
         "HSET o t x");
-    LiveImport tool =
-        new LiveImport(deployment(source.port()), deployment(target.port()), progress());
-    started.add(tool);
-    FutureTask<Boolean> result =
-        new FutureTask<>(
-            () -> {
-              tool.run(UserRules.Mode.ADD, 0);
-              return true;
-            });
-    Thread.startVirtualThread(result);
-    soon().until(() -> output().contains("press Enter") || result.isDone());
+    Running running = follow(deployment(source.port()), target);
     run(
         source,
         "FT.ALTER i SCHEMA ADD g TAG",
@@ -78,8 +67,7 @@ class SearchTransferTest extends Deployments {
         "FT.DICTDEL i a",
         "TABLE.APPLYVIEW v TABLE\"t\" v n I64 t n I64",
         "FT.CREATE new SCHEMA t TAG");
-    tool.finish();
-    assertThat(result.get()).isTrue();
+    running.finish();
     assertThat(direct(target.port(), "FT._LIST")).isEqualTo("[i, new]");
     assertThat(direct(target.port(), "FT.DICTDUMP i")).isEqualTo("[b, c]");
     assertThat(direct(target.port(), "TABLE.KEYS TABLE\"v\"")).isEqualTo("[t]");

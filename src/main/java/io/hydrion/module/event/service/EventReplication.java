@@ -89,6 +89,7 @@ public final class EventReplication implements ReplicatedState {
     hooks.refuse(this::refusal);
     hooks.setListener(this::propagate);
     hooks.confirm(this::confirm);
+    hooks.holdBackSweeps(flags::isImporting);
     hooks.confirmReads(() -> confirmRead(store));
     pause.setAwaitModuleWrites(hooks::awaitEnd);
   }

@@ -600,9 +600,13 @@ final class Appender {
     boolean isThere =
         switch (request.kind) {
           case SNAPSHOT, NO_SNAPSHOT, RETENTION -> false;
-          // Do not copy a reset record: it applies only to the store that the event stream came
-          // from. A blank one is restored, so that the log ends where it did.
-          case RESET -> !EventRecord.isBlank(request.streamName) || request.position() < next;
+          // A slot move does not copy a reset record, which applies only to the store that the
+          // event stream came from. An import follows it. A blank one is restored, so that the log
+          // ends where it did.
+          case RESET ->
+              EventRecord.isBlank(request.streamName)
+                  ? request.position() < next
+                  : !request.isRestored;
           case GROUP -> !canRestoreGroup(request);
           case DELETION -> version <= index.deletedBefore(stream);
           case EVENT, ERASED -> version < nextVersion && hasVersion(request, original);
@@ -613,6 +617,7 @@ final class Appender {
       accept(request, request.position(), version, original.timeMillis());
     } else if (version == nextVersion
         || request.kind.isOfSnapshots()
+        || request.kind == Kind.RESET
         || request.kind == Kind.RETENTION) {
       long wanted =
           request.isRestored

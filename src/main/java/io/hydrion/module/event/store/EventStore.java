@@ -116,7 +116,7 @@ public final class EventStore implements Closeable {
   final Subscriptions subscriptions = new Subscriptions();
   final Appender appender;
   final EventReader reader;
-  private final Scavenger scavenger;
+  final Scavenger scavenger;
   final StreamEraser eraser;
   volatile @Nullable StreamRouter router;
   private @Nullable Thread thread;

@@ -21,6 +21,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
@@ -56,6 +57,9 @@ final class Scavenger {
   private final Clock clock;
   private volatile long dueNanos;
   private volatile boolean isSweeping;
+
+  /** Whether sweeps must wait. */
+  volatile BooleanSupplier isHeldBack = () -> false;
 
   Scavenger(
       EventSegments segments,
@@ -164,7 +168,7 @@ final class Scavenger {
 
   /** Starts a sweep in the background if one is due. For the appending thread. */
   void sweepIfDue() {
-    if (isSweeping || clock.nanos() - dueNanos < 0) {
+    if (isSweeping || clock.nanos() - dueNanos < 0 || isHeldBack.getAsBoolean()) {
       return;
     }
     isSweeping = true;

@@ -82,6 +82,14 @@ public final class StoreReplication {
   }
 
   /**
+   * Sets a check for whether background scavenging must wait. It appends records, whose positions
+   * the records of an import may need.
+   */
+  public void holdBackSweeps(BooleanSupplier condition) {
+    store.scavenger.isHeldBack = condition;
+  }
+
+  /**
    * Reads a batch of records starting at a position. The batch is empty at the end of the event
    * log. Blocks like {@link EventStore#read}.
    */

@@ -126,6 +126,12 @@ class RetentionTest {
     assertThat(read(replica)).containsExactly("s/100 truncated");
     assertThat(hasOnDisk(replica, "data of e0")).isTrue();
 
+    long end = test.store.end();
+    new StoreReplication(test.store).holdBackSweeps(() -> true);
+    sweep(test);
+    assertThat(test.store.end()).isEqualTo(end);
+
+    new StoreReplication(test.store).holdBackSweeps(() -> false);
     sweep(test);
     test.replicateTo(replica);
     sweep(replica);
