@@ -39,12 +39,20 @@ class Deployment:
         with ThreadPoolExecutor() as pool:
             self.nodes = list(pool.map(start, ports))
         self.port = first_port + 3
-        wanted = [b"cluster_ready:1", b"cluster_shard_tolerance:1" if is_group else b"cluster_size:3"]
+        wanted = ["cluster_ready:1", "cluster_shard_tolerance:1" if is_group else "cluster_size:3"]
         end_s = time.monotonic() + 120
-        while not all(word in node.call("CLUSTER", "INFO") for node in self.nodes for word in wanted):
+        while not all(has_info(port, wanted) for port in ports):
             if time.monotonic() > end_s:
                 fail(f"the nodes have not found each other:\n{self.nodes[0].last_words()}")
             time.sleep(0.2)
+
+
+def has_info(port, words):
+    """Whether CLUSTER INFO has all words. It connects anew, because a node closes its connections when it gets a role."""
+    with contextlib.suppress(OSError, RuntimeError):
+        info = str(Reader(port).call("CLUSTER", "INFO"))
+        return all(word in info for word in words)
+    return False
 
 
 class Reader:
@@ -251,8 +259,7 @@ def main():
                 cluster = Deployment(nodes, False, options.port)
                 results.append(move("redis-cluster", redis, cluster, options))
             servers.append(cluster.nodes[0])
-            redis.reply_file = None # the switch has closed that connection
-            redis.call("CLIENT", "UNPAUSE")
+            Reader(redis.port).call("CLIENT", "UNPAUSE")
         if set(cases) != {"redis-cluster"}:
             group = Deployment(stack, True, options.port + 6)
             servers += group.nodes

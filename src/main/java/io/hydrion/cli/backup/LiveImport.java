@@ -226,7 +226,9 @@ public final class LiveImport implements Closeable {
   /** Sleeps briefly, then throws if a thread of the import has failed. */
   private void tick() throws TransferException {
     Progress.pause(TICK_MILLIS);
-    if (failure.isDone()) {
+    if (isStopped) {
+      throw new TransferException("the import has been stopped");
+    } else if (failure.isDone()) {
       Throwable e = failure.join();
       throw new TransferException(
           e instanceof IOException io ? OsErrors.text(io) : e.toString(), e);

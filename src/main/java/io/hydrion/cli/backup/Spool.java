@@ -95,7 +95,8 @@ final class Spool implements Disk.Input {
     notifyAll();
   }
 
-  /** Waits until a read would not block; returns false after the timeout. */
+  /** Waits until a read would not block; returns false after the timeout, or earlier. */
+  @SuppressWarnings("WaitNotInLoop") // the callers loop
   synchronized boolean await(long timeoutMillis) throws IOException {
     requireOpen();
     if (read == written && !hasEnded) {
