@@ -114,6 +114,7 @@ class ImportEventsTest extends Imports {
   }
 
   @Test
+  @Integration
   void consumerGroupThatTheTargetCannotTake_failsTheImport() throws Exception {
     Hydrion source = server();
     call(source, "EVENT.GROUP CREATE early");

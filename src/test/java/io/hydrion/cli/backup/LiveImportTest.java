@@ -407,6 +407,7 @@ class LiveImportTest extends Imports {
     "APPEND large x, APPEND large y, the key large in",
     "FUNCTION FLUSH, PING, the functions differ"
   })
+  @Integration
   void laterDifference_isFound(String onTarget, String onSource, String message) throws Exception {
     Hydrion source = server();
     run(source.port(), "SET a 1", "SETRANGE large 100000 x");
