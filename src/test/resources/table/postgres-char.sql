@@ -77,3 +77,54 @@ DROP VIEW w
 DROP VIEW v
 DROP TABLE d
 DROP TABLE c
+
+-- VARCHAR, whose trailing spaces count except beside a CHAR
+CREATE TABLE c (id INT, a CHAR(5), b CHAR(2), t TEXT, v VARCHAR(6), w VARCHAR)
+INSERT INTO c VALUES (1, 'ab', 'ab', 'ab ', 'ab ', 'ab'), (2, 'abcde', 'a ', 'abcde', 'ab', 'a  '), (3, '', '', ' ', ' ', ''), (4, NULL, 'é', NULL, NULL, 'é '), (5, ' é b', NULL, 'é', 'é ', NULL), (6, 'ab  ', 'x', 'ab', 'ab  ', 'ab ')
+SELECT id, a = v, v = a, a <> w, v < a, b >= w, v = w, v = t, v = 'ab', a IS DISTINCT FROM v, w IS NOT DISTINCT FROM b FROM c
+SELECT id, a = v::text, v::text = a, a = t::varchar, t::varchar(3) = a, a = 'ab '::varchar, a = CAST(t AS CHARACTER VARYING), a::varchar = v FROM c
+SELECT id, a = upper(v), a = lower(v), a = v || '', a = trim(LEADING FROM v), a = substring(v, 1), a = coalesce(v, 'z'), a = coalesce(v, t), a = coalesce(t, v), a = greatest(v, w) FROM c
+SELECT id, a = CASE WHEN id > 0 THEN v END, a = CASE WHEN id > 0 THEN v ELSE t END, a = CASE WHEN id > 0 THEN t ELSE v END, a = nullif(v, 'z'), nullif(a, v), nullif(v, a) FROM c
+SELECT id, CASE WHEN id < 3 THEN a ELSE v END, CASE WHEN id < 3 THEN v ELSE a END, coalesce(v, a), coalesce(a, v), CASE a WHEN v THEN 1 END, CASE v WHEN a THEN 1 END FROM c
+SELECT id, a IN (v, w), v IN (a, b), v NOT IN (a, t), a BETWEEN v AND w, v BETWEEN a AND a, v BETWEEN t AND a, (a, id) IN ((v, 1)) FROM c
+SELECT id, a IN (SELECT v FROM c), v IN (SELECT a FROM c), a NOT IN (SELECT v FROM c WHERE id = 1), a >= ALL (SELECT v FROM c WHERE id < 4), a = (SELECT v FROM c WHERE id = 1) FROM c
+SELECT id FROM c WHERE (a, id) IN (SELECT v, 1 FROM c)
+SELECT id, (SELECT count(*) FROM c y WHERE y.v = x.a), (SELECT count(*) FROM c y WHERE x.a = y.v), (SELECT count(*) FROM c y WHERE y.a = x.v), (SELECT count(*) FROM c y WHERE x.v = y.a) FROM c x
+SELECT id, (SELECT count(*) FROM c y WHERE y.t = x.a), (SELECT count(*) FROM c y WHERE x.a = y.t), (SELECT count(*) FROM c y WHERE y.a = x.t), (SELECT count(*) FROM c y WHERE x.t = y.a) FROM c x
+SELECT id FROM c x WHERE EXISTS (SELECT 1 FROM c y WHERE y.v = x.a)
+SELECT x.id, y.id FROM c x JOIN c y ON x.a = y.v
+SELECT x.id, y.id FROM c x LEFT JOIN c y ON y.v = x.a AND y.w = x.a
+SELECT x.id, y.id FROM c x JOIN c y ON x.a = y.t
+SELECT x.id, y.id FROM c x, c y WHERE x.a = y.t
+SELECT x.id, y.id FROM c x, c y WHERE y.w = x.b AND y.id <> 3
+SELECT x.id, y.id FROM c x JOIN c y ON x.v = y.t AND x.v = y.w
+SELECT x.id, y.id FROM c x JOIN (SELECT id, v AS a FROM c) y USING (a)
+SELECT a, x.id, y.id FROM (SELECT id, v AS a FROM c) y JOIN c x USING (a)
+SELECT max(a) = max(v), min(v) = min(a), 'ab'::char(3) = max(v) FILTER (WHERE id = 1), count(DISTINCT v) FROM c
+SELECT id, a = lag(v, 0) OVER (ORDER BY id), a = first_value(v) OVER (ORDER BY id), a = max(v) OVER (PARTITION BY id) FROM c
+SELECT v, count(*) FROM c GROUP BY v HAVING v = 'ab'::char(4)
+SELECT a = v, count(*) FROM c GROUP BY a = v
+SELECT x FROM (SELECT v x FROM c UNION SELECT w FROM c) u WHERE x = 'ab'::char(2)
+SELECT x FROM (SELECT v x FROM c UNION ALL SELECT t FROM c) u WHERE x = 'ab'::char(2)
+SELECT x FROM (SELECT t x FROM c UNION ALL SELECT v FROM c) u WHERE x = 'ab'::char(2)
+SELECT v FROM c UNION SELECT a FROM c
+SELECT x || '|' FROM (SELECT a x FROM c UNION SELECT v FROM c) u
+SELECT v FROM c EXCEPT SELECT t FROM c
+SELECT id FROM c WHERE v = 'ab'::char(2) AND v = 'ab '
+SELECT id FROM c WHERE v IN ('ab', 'é ') OR v > 'x' OR v LIKE 'a_ ' OR NULL::varchar = a
+SELECT id, v = ANY ('{ab,x}'), a = ANY ('{"ab ",x}'::varchar[]), v = ANY ('{ab}'::bpchar[]) FROM c
+CREATE VIEW vv AS SELECT id, a, v, t::varchar u FROM c
+SELECT id, a = v, a = u FROM vv
+CREATE TABLE d AS SELECT id, a, v, w FROM c
+SELECT id, a = v, a = w, v FROM d
+UPDATE d SET w = a WHERE v = a
+DELETE FROM d WHERE a <> v
+SELECT * FROM d
+SELECT id, a = ANY (ARRAY[v, w]), v = ANY (ARRAY[a, b]), t = ANY (ARRAY[a, b]), a = ANY (ARRAY['ab '::varchar]) FROM c
+SELECT id, a || 1, 1 || a, a || v, v || a FROM c
+SELECT id FROM c WHERE a = 'ab '::varchar(5) OR b IN ('a  '::varchar, 'zz')
+SELECT id, a IN ('ab '::text, 'x'), a IN ('ab '::text), t IN ('ab'::char(3), 'x'::char(2)), v IN ('ab'::char(3), 'x'::char(2)) FROM c
+SELECT 'a '::char(2) = 'a '::varchar, 'a '::varchar = 'a'::char, 'a '::text = 'a'::char(2), 'a '::varchar = 'a'
+DROP VIEW vv
+DROP TABLE d
+DROP TABLE c

@@ -37,6 +37,7 @@ SELECT * FROM (SELECT id, (SELECT w FROM r WHERE r.k >= o.k) FROM o) d WHERE id 
 SELECT id, (SELECT sum((SELECT w FROM r WHERE r.k = m.k)) FROM o m WHERE m.id = o.id + 1) FROM o
 SELECT id, (SELECT sum((SELECT w FROM r WHERE r.k = m.k)) FROM o m WHERE m.id = o.id) FROM o WHERE id > 1
 SELECT id, (SELECT sum(100 / w) FROM r WHERE r.k = o.k) FROM o
+SELECT id, (SELECT count(*) FROM r WHERE r.k = o.k AND 100 / w > 1), (SELECT max(w) FROM r WHERE r.k = o.k AND 7 % w = 7) FROM o
 SELECT id, CASE WHEN k <> 0 THEN (SELECT sum(w / o.k) FROM r) END, k = 0 OR 40 / k IN (SELECT w FROM r) FROM o
 SELECT id, (SELECT w FROM r WHERE r.k = o.k) FROM o ORDER BY id DESC LIMIT 2
 SELECT id, 1 + (SELECT w FROM r WHERE r.k = o.k) FROM o ORDER BY -id LIMIT 2 OFFSET 1

@@ -1,6 +1,5 @@
 package io.hydrion.config;
 
-import io.hydrion.util.ByteOrderMark;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.ConfigText;
 import io.hydrion.util.text.QuotedWords;
@@ -29,14 +28,9 @@ final class ConfigParser {
   static void parse(
       byte[] content, String source, @Nullable String file, Consumer<SourceLine> consumer) {
     int number = 0;
-    for (String line : lines(content)) {
+    for (String line : ConfigText.lines(content)) {
       parseLine(trim(line), source, file, ++number, consumer);
     }
-  }
-
-  /** Returns the lines of a file, with one character for each byte. */
-  static List<String> lines(byte[] content) {
-    return List.of(Bytes.string(ByteOrderMark.toUtf8(content)).split("\r\n?|\n", -1));
   }
 
   /** Parses one line, with one byte per char, and passes its statement, if any, to the consumer. */

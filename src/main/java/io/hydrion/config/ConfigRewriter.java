@@ -95,7 +95,7 @@ final class ConfigRewriter implements Kind.RewriteSink {
     if (content.length == 0) {
       return;
     }
-    for (String raw : ConfigParser.lines(content)) {
+    for (String raw : ConfigText.lines(content)) {
       readLine(ConfigParser.trim(raw));
     }
   }

@@ -3,6 +3,7 @@ package io.hydrion.engine;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.agent.Watchdog;
 import io.hydrion.cluster.migration.MigratingStreams;
+import io.hydrion.cluster.topology.ClusterVersions;
 import io.hydrion.command.CatalogChanges;
 import io.hydrion.command.server.DiskPurge;
 import io.hydrion.durability.AutomaticLog;
@@ -112,6 +113,14 @@ final class LoadedModules implements ModuleContext {
   @Override
   public @Nullable Cluster cluster() {
     return engine.shardedCluster();
+  }
+
+  @Override
+  public int clusterVersion() {
+    Cluster cluster = engine.cluster();
+    return cluster == null
+        ? ClusterVersions.OF_THIS_BUILD.newest()
+        : cluster.view().topology().version();
   }
 
   @Override

@@ -370,17 +370,13 @@ public final class CommandExecutor {
    * built, when its transaction or script has begun. So a cache evicts until the result fits.
    */
   private void invokeEvicting(Worker worker, Request request, RespWriter out) {
-    boolean mayRetry = true;
     for (long evicted = 0; ; ) {
-      worker.mayEvictAndRetry = mayRetry;
+      worker.mayEvictAndRetry = evicted >= 0;
       try {
         invoke(worker, request, out);
         return;
       } catch (EvictionNeededException shortage) {
-        // Doubling bounds the number of attempts.
-        long bytes = Math.max(shortage.bytes, evicted);
-        evicted += Math.max(bytes, context.budget().limit() / 16);
-        mayRetry = request.memory().reclaim(bytes);
+        evicted = request.memory().reclaimMore(shortage.bytes, evicted);
       } finally {
         worker.mayEvictAndRetry = false;
       }

@@ -282,8 +282,28 @@ public final class RequestMemory {
    * @return false if that has freed no memory
    */
   public boolean reclaim(long bytes) {
-    long least = worker.context().budget().limit() / 16;
-    return worker.context().reclaim().get().reclaimNested(request, Math.max(bytes, least));
+
+    return worker
+        .context()
+        .reclaim()
+        .get()
+        .reclaimNested(request, Math.max(bytes, leastReclaimed()));
+  }
+
+  /**
+   * Like {@link #reclaim}, before one of several attempts. Each step frees as much as all earlier
+   * ones together, which bounds their number.
+   *
+   * @param evicted the result for the previous attempt, or 0
+   * @return the bytes of all steps so far, or -1 if this one has freed no memory
+   */
+  long reclaimMore(long bytes, long evicted) {
+    long step = Math.max(Math.max(bytes, evicted), leastReclaimed());
+    return reclaim(step) ? evicted + step : -1;
+  }
+
+  private long leastReclaimed() {
+    return worker.context().budget().limit() / 16;
   }
 
   /** Returns a test for the hashes of this command's keys, and of those of a nested command. */

@@ -69,15 +69,15 @@ final class TransactionAdmission {
   /** A short command such as SETRANGE may store far more than a cache has evicted for it. */
   private static void admitEvicting(Request exec, Transaction transaction, long stored) {
     RequestMemory memory = exec.memory();
-    while (true) {
+    for (long evicted = 0; ; ) {
       try {
         memory.admitTransaction(transaction, stored);
         return;
       } catch (NoMemoryException e) {
-        long missing = e.bytes() - exec.keyspace().slabs().availableBytes();
-        if (exec.isReplaying() || !memory.isShortOfFreeMemory(e) || !memory.reclaim(missing)) {
+        if (evicted < 0 || exec.isReplaying() || !memory.isShortOfFreeMemory(e)) {
           throw e;
         }
+        evicted = memory.reclaimMore(e.bytes() - exec.keyspace().slabs().availableBytes(), evicted);
       }
     }
   }

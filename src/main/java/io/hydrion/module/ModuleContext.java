@@ -49,6 +49,9 @@ public interface ModuleContext {
    */
   @Nullable Cluster cluster();
 
+  /** The version of this server's cluster or replication group; the newest one if it has none. */
+  int clusterVersion();
+
   /**
    * Returns the service through which commands change definitions, such as search indexes, in
    * {@code data().keyspace().catalog()}.

@@ -21,11 +21,11 @@ import io.hydrion.security.tls.TlsPeer;
 import io.netty.channel.Channel;
 import java.io.UncheckedIOException;
 import java.util.List;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -49,7 +49,7 @@ public final class BlockingConnection {
   /** How long a refused client has to take its error before the connection closes. */
   private static final long LINGER_MILLIS = 2000;
 
-  /** How often a thread that waits for a command checks whether its reply is still wanted. */
+  /** How often a thread repeats an attempt to cancel the command that it waits for. */
   private static final long POLL_MILLIS = 50;
 
   private final Backend backend;
@@ -57,6 +57,7 @@ public final class BlockingConnection {
   private final Channel channel;
   private final BlockingSocket socket;
   private final Session session;
+  private final Thread thread;
   private final @Nullable String refusal;
   private final AtomicLong reservedBytes = new AtomicLong(CONNECTION_BYTES);
 
@@ -65,7 +66,8 @@ public final class BlockingConnection {
 
   private @Nullable TlsPeer peer;
 
-  private BlockingConnection(Backend backend, Worker worker, Channel channel) {
+  private BlockingConnection(Backend backend, Worker worker, Channel channel, ModulePort port) {
+    thread = Thread.ofVirtual().name("hydrion-client").unstarted(() -> serve(port));
     this.backend = backend;
     this.channel = channel;
     context = backend.context();
@@ -98,9 +100,9 @@ public final class BlockingConnection {
    * Starts serving a connection that has just been accepted. Call it on the channel's event loop.
    */
   public static void accept(Backend backend, Worker worker, Channel channel, ModulePort port) {
-    BlockingConnection connection = new BlockingConnection(backend, worker, channel);
+    BlockingConnection connection = new BlockingConnection(backend, worker, channel, port);
     channel.pipeline().addLast(connection.socket);
-    Thread.ofVirtual().name("hydrion-client").start(() -> connection.serve(port));
+    connection.thread.start();
   }
 
   private void serve(ModulePort port) {
@@ -126,6 +128,11 @@ public final class BlockingConnection {
   }
 
   private void end() {
+    try {
+      socket.awaitSent();
+    } catch (UncheckedIOException e) {
+      // The client has left or was closed.
+    }
     context.clientMemory().forget(session);
     try {
       if (commands != null) {
@@ -182,7 +189,16 @@ public final class BlockingConnection {
 
   /** Sends bytes, and waits until the kernel has taken them. */
   public void write(byte[] bytes, int offset, int length) {
-    socket.write(bytes, offset, length);
+    socket.send(bytes, offset, length);
+    socket.awaitSent();
+  }
+
+  /**
+   * Like {@link #write}, for an array that will not change. It waits only for the bytes of an
+   * earlier call, so a thread that answers one request at a time is not woken for that.
+   */
+  public void send(byte[] bytes, int offset, int length) {
+    socket.send(bytes, offset, length);
   }
 
   /** Whether clients must use TLS, which is so if the server has a {@code tls-port}. */
@@ -288,20 +304,27 @@ public final class BlockingConnection {
    * Runs a command in the client's session, and waits until its reply may be sent.
    *
    * @param request the command in RESP
-   * @param whileWaiting runs 20 times a second during the wait
+   * @param cancelIfAsked runs when the wait begins and after {@link #wake}. While it returns true,
+   *     it runs 20 times a second.
    * @return the reply in RESP2
    */
-  public OwnedBytes call(RespWriter request, Runnable whileWaiting) {
+  public OwnedBytes call(RespWriter request, BooleanSupplier cancelIfAsked) {
     session.limitBulkLength(backend.settings().get(PROTO_MAX_BULK_LEN));
     var reply = requireNonNull(commands).call(request.bytes(), request.length());
-    while (true) {
-      try {
-        return reply.get(POLL_MILLIS, TimeUnit.MILLISECONDS);
-      } catch (TimeoutException e) {
-        whileWaiting.run();
-      } catch (ExecutionException | InterruptedException e) {
-        throw BlockingSocket.closed();
+    reply.whenComplete((bytes, failure) -> wake());
+    while (!reply.isDone() && !thread.isInterrupted()) {
+      // A timeout would wake the scheduler's timer thread for each command.
+      if (cancelIfAsked.getAsBoolean()) {
+        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(POLL_MILLIS));
+      } else {
+        LockSupport.park();
       }
     }
+    return BlockingSocket.await(reply);
+  }
+
+  /** Makes a waiting {@link #call} check whether it is cancelled. Any thread may call this. */
+  public void wake() {
+    LockSupport.unpark(thread);
   }
 }

@@ -49,6 +49,9 @@ final class BlockingSocket extends ChannelInboundHandlerAdapter {
   private volatile boolean hasEndedInput;
   private volatile int unsentBytes;
 
+  /** Completes when the kernel has taken the last bytes that the thread has sent. */
+  private Future<?> lastSent = CompletableFuture.completedFuture(null);
+
   /** The chunk that the thread is reading. */
   private ByteBuffer chunk = ByteBuffer.allocate(0);
 
@@ -138,8 +141,9 @@ final class BlockingSocket extends ChannelInboundHandlerAdapter {
     }
   }
 
-  /** Sends bytes, and waits until the kernel has taken them. */
-  void write(byte[] bytes, int offset, int length) {
+  /** Starts sending bytes, once the kernel has taken the previous ones. */
+  void send(byte[] bytes, int offset, int length) {
+    awaitSent();
     unsentBytes = length;
     CompletableFuture<@Nullable Void> sent = new CompletableFuture<>();
     ChannelFutureListener listener =
@@ -158,7 +162,12 @@ final class BlockingSocket extends ChannelInboundHandlerAdapter {
                 channel
                     .writeAndFlush(Unpooled.wrappedBuffer(bytes, offset, length))
                     .addListener(listener));
-    await(sent);
+    lastSent = sent;
+  }
+
+  /** Waits until the kernel has taken all bytes. */
+  void awaitSent() {
+    await(lastSent);
   }
 
   /**
@@ -184,7 +193,7 @@ final class BlockingSocket extends ChannelInboundHandlerAdapter {
     return await(handshake);
   }
 
-  private static <T> T await(Future<T> future) {
+  static <T> T await(Future<T> future) {
     try {
       return future.get();
     } catch (ExecutionException | InterruptedException e) {

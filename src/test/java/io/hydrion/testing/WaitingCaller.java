@@ -123,7 +123,7 @@ public final class WaitingCaller implements AutoCloseable {
     client.read(commands, 0);
     RespWriter request = new RespWriter();
     request.raw(commands);
-    OwnedBytes replies = client.call(request, () -> {});
+    OwnedBytes replies = client.call(request, () -> false);
     client.write(replies.array(), 0, replies.length());
   }
 

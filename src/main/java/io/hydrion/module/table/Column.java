@@ -40,6 +40,9 @@ public record Column(
       new Column(
           -1, "" + Character.MAX_HIGH_SURROGATE, Type.I64, false, false, 0, 1, null, List.of());
 
+  /** The {@link #maxLength} of a VARCHAR that declares none, which tells it from a TEXT. */
+  public static final int ANY_LENGTH = 999_999_999;
+
   /** The type that a column had before schema version {@code until}. */
   public record Retyped(int until, Type type) {}
 
@@ -77,14 +80,14 @@ public record Column(
         otherwise);
   }
 
-  /** Returns what SQL takes a trimmed column for, or null for any other. */
+  /** Returns what SQL takes a column with a length for, or null for any other. */
   public @Nullable CharType charType() {
-    return isTrimmed ? new CharType(maxLength) : null;
+    return isTrimmed ? new CharType(maxLength) : maxLength > 0 ? CharType.VARYING : null;
   }
 
   /** Returns {@link #defaultValue} as the only value of a vector. */
   public Vector defaultVector() {
-    return RowGroup.single(type, defaultValue);
+    return Vector.of(type, defaultValue);
   }
 
   @Override

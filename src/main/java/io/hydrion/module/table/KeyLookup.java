@@ -3,7 +3,6 @@ package io.hydrion.module.table;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Scratch;
-import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.data.Vector;
@@ -13,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.StringJoiner;
 import java.util.function.LongPredicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Finds a table's rows by the values of a {@link UniqueKey}, and finds duplicates. Not thread-safe.
@@ -31,6 +31,10 @@ public final class KeyLookup {
     this.key = key;
     columns = table.schema().columns(key.columns());
     columns.forEach(column -> stored.add(new ColumnBuilder(column.type(), Budget.NONE)));
+  }
+
+  UniqueKey key() {
+    return key;
   }
 
   /**
@@ -59,6 +63,15 @@ public final class KeyLookup {
    * The time is linear in the number of those rows.
    */
   public static void checkAdded(Table before, Table after) {
+    checkAdded(before, after, null);
+  }
+
+  /**
+   * Like {@link #checkAdded(Table, Table)}, for a fork of an earlier version of a table.
+   *
+   * @param latest the current version. A key that it no longer has is free, as in PostgreSQL.
+   */
+  public static void checkAdded(Table before, Table after, @Nullable Table latest) {
     TableSnapshot added = after.snapshot().from(before.nextRow());
     for (UniqueKey key : after.schema().keys()) {
       KeyLookup old = new KeyLookup(before, key);
@@ -70,8 +83,14 @@ public final class KeyLookup {
             // Both lookups stop at a key's newest row, instead of visiting its deleted versions.
             LongPredicate isNewest = row -> row == own || all.matches(row, values, position);
             long newest = after.find(key.columns(), values, position, isNewest);
-            return newest >= 0
-                && (newest != own || after.snapshot().has(old.find(values, position)));
+            if (newest != own) {
+              return newest >= 0;
+            }
+            long other = old.find(values, position);
+            return after.snapshot().has(other)
+                && (latest == null
+                    || other >= Table.FORK_ROW
+                    || new KeyLookup(latest, key).find(values, position) >= 0);
           });
     }
   }
@@ -129,7 +148,6 @@ public final class KeyLookup {
       shown.add(
           columns.get(i).name() + " = " + Printable.line(Printable.abbreviate(start, SHOWN_MAX)));
     }
-    return SqlState.UNIQUE_VIOLATION.error(
-        "duplicate key value violates unique constraint \"%s\": %s", key.name(), shown);
+    return key.violation(shown.toString());
   }
 }

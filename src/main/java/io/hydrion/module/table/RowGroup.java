@@ -5,14 +5,12 @@ import io.hydrion.module.table.data.Casts;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Comparison;
 import io.hydrion.module.table.data.Scratch;
-import io.hydrion.module.table.data.StringPool;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.encoding.Segment;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
  * An immutable group of up to {@link #ROWS} rows. Deleting a row copies the deletion bitmap.
@@ -88,23 +86,10 @@ public record RowGroup(
   }
 
   private static Vector initial(Column column, int n, Scratch scratch) {
-    Vector one = single(column.typeIn(column.added()), column.initial());
+    Vector one = Vector.of(column.typeIn(column.added()), column.initial());
     int[] first = scratch.ints();
     Arrays.fill(first, 0, n, 0);
     return convert(column, column.added(), one.gather(first, n, false, scratch), scratch);
-  }
-
-  /**
-   * Creates a one-element vector. A string is not copied, because a column's default value may be
-   * long.
-   */
-  static Vector single(Type type, @Nullable Object value) {
-    if (value instanceof byte[] string) {
-      return Vector.ofStrings(type, 1, StringPool.of(string), null, null);
-    }
-    ColumnBuilder one = new ColumnBuilder(type, Budget.NONE);
-    one.appendValue(value);
-    return one.view();
   }
 
   /**

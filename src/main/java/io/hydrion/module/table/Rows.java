@@ -177,7 +177,8 @@ public final class Rows {
   private static void checkLength(Column column, Vector values) {
     StringPool pool = values.pool();
     for (int i = 0; column.maxLength() > 0 && i < pool.size(); i++) {
-      if (Utf8.length(pool.bytes(), pool.start(i), pool.length(i)) > column.maxLength()) {
+      if (pool.length(i) > column.maxLength()
+          && Utf8.length(pool.bytes(), pool.start(i), pool.length(i)) > column.maxLength()) {
         throw SqlState.STRING_DATA_RIGHT_TRUNCATION.error(
             "a value in column '%s' has more than %d characters",
             column.name(), column.maxLength());

@@ -8,6 +8,7 @@ import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.encoding.Longs;
 import io.hydrion.module.table.encoding.OpenSegment;
 import io.hydrion.module.table.encoding.Segment;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
@@ -262,6 +263,13 @@ public final class Table {
         found.add(lookup.find(wanted, i));
       }
     }
+    if (lookup != null && origin != null) {
+      // A fork may have reused the key of a row that has been deleted since its origin.
+      KeyLookup inOrigin = new KeyLookup(origin, lookup.key());
+      for (int i = 0; i < values.size(); i++) {
+        found.add(inOrigin.find(wanted, i));
+      }
+    }
     return snapshot.only(found);
   }
 
@@ -502,14 +510,15 @@ public final class Table {
         close();
       }
       int before = tail.size();
+      Scratch batch = new Scratch(Budget.NONE, Longs.batchLength(size));
       for (int from = 0; from < size; from += Scratch.ROWS) {
         int n = Math.min(Scratch.ROWS, size - from);
         for (int i = 0; i < segments.size(); i++) {
-          Scratch.Mark mark = scratch.mark();
-          Vector values = segments.get(i).read(from, n, scratch);
+          Scratch.Mark mark = batch.mark();
+          Vector values = segments.get(i).read(from, n, batch);
           reserve(2 * plainBytes(values));
           tail.columns.get(i).append(values);
-          scratch.release(mark);
+          batch.release(mark);
         }
       }
       if (!indexes.isEmpty()) {

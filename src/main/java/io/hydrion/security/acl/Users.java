@@ -10,7 +10,6 @@ import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
 import io.hydrion.config.UserStatement;
 import io.hydrion.protocol.spec.CommandTable;
-import io.hydrion.util.ByteOrderMark;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.AtomicFile;
 import io.hydrion.util.io.OsErrors;
@@ -484,15 +483,15 @@ public final class Users {
    */
   public @Nullable String read(Map<String, AclRules> loaded) {
     String name = settings.get(ACLFILE);
-    String content;
+    List<String> lines;
     try {
-      content = Bytes.string(ByteOrderMark.toUtf8(Files.readAllBytes(file())));
+      lines = ConfigText.lines(Files.readAllBytes(file()));
     } catch (IOException e) {
       return "Error loading ACLs, opening file '" + name + "': " + OsErrors.text(e);
     }
     StringBuilder errors = new StringBuilder();
     int number = 0;
-    for (String line : content.split("\r\n?|\n", -1)) {
+    for (String line : lines) {
       number++;
       String trimmed = OUTER_BLANKS.matcher(line).replaceAll("");
       if (!trimmed.isEmpty()) {

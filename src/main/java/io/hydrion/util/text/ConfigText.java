@@ -1,5 +1,7 @@
 package io.hydrion.util.text;
 
+import io.hydrion.util.ByteOrderMark;
+import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
@@ -7,6 +9,7 @@ import java.nio.charset.CharsetDecoder;
 import java.nio.charset.CoderResult;
 import java.nio.charset.CodingErrorAction;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 
 /**
  * The mapping between bytes on the wire or in a file and strings, without loss: UTF-8 where the
@@ -17,6 +20,11 @@ public final class ConfigText {
   private static final int ESCAPE = 0xDC00;
 
   private ConfigText() {}
+
+  /** Returns the lines of a file, with one character for each byte. */
+  public static List<String> lines(byte[] content) {
+    return List.of(Bytes.string(ByteOrderMark.toUtf8(content)).split("\r\n?|\n", -1));
+  }
 
   /** Decodes bytes to a string; {@link #encode} restores the same bytes. */
   public static String decode(byte[] bytes) {

@@ -2,6 +2,7 @@ package io.hydrion.util.text;
 
 import io.hydrion.util.Bytes;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -31,22 +32,21 @@ public final class Spelling {
 
   /** A question to append to an error, such as {@code . Did you mean 'port'?}; or nothing. */
   public static String suggestion(String word, Collection<String> names) {
-    if (word.length() <= 2) {
-      return ""; // suggest nothing: a very short word is one edit away from too many names
-    }
     String typed = Bytes.lower(word);
-    int fewest = Math.clamp(typed.length() / LETTERS_PER_EDIT, 1, EDITS_MAX) + 1;
-    String question = "";
-    for (String name : names) {
-      if (Math.abs(name.length() - typed.length()) < fewest) {
-        int edits = edits(typed, Bytes.lower(name));
-        if (edits < fewest) {
-          fewest = edits;
-          question = ". Did you mean '" + name + "'?";
-        }
-      }
-    }
-    return question;
+    return names.stream()
+        .filter(name -> resembles(word, name))
+        .min(Comparator.comparingInt(name -> edits(typed, Bytes.lower(name))))
+        .map(name -> ". Did you mean '" + name + "'?")
+        .orElse("");
+  }
+
+  /** Whether a word may be a name that is mistyped. Letter case does not matter. */
+  public static boolean resembles(String word, String name) {
+    int editsMax = Math.clamp(word.length() / LETTERS_PER_EDIT, 1, EDITS_MAX);
+    // A very short word is one edit away from too many names.
+    return word.length() > 2
+        && Math.abs(name.length() - word.length()) <= editsMax
+        && edits(Bytes.lower(word), Bytes.lower(name)) <= editsMax;
   }
 
   /** The optimal string alignment distance: to swap two neighbours is one edit. */

@@ -171,7 +171,9 @@ final class BuiltInFunctions {
             case "*" -> x * y;
             default -> Arithmetic.divide(x, y);
           };
-      return Doubles.checked(binary, x, y);
+      return operator.equals("+") || operator.equals("-")
+          ? Doubles.checked(binary, x, y)
+          : Doubles.checkedProduct(binary, x, y);
     }
     try {
       return CatalogValues.checkRange(arithmetic(operator, (long) left, (long) right), type);

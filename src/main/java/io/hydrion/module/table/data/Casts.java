@@ -85,6 +85,10 @@ public final class Casts {
       if (!nulls[i]) {
         try {
           convert(from, i, to, longs, doubles, strings);
+          // Stored rows of a retyped column keep the 0 that they have always got.
+          if (doubles != null && doubles[i] == 0 && onError == OnError.FAIL) {
+            checkZero(from, i, to);
+          }
           continue;
         } catch (TableException e) {
           if (onError == OnError.FAIL) {
@@ -101,6 +105,15 @@ public final class Casts {
     return doubles != null
         ? Vector.ofDoubles(to, n, doubles, nulls)
         : Vector.ofStrings(to, n, Objects.requireNonNull(strings).view().pool(), null, nulls);
+  }
+
+  /** Fails if a value that has become a float's 0 was not zero. */
+  private static void checkZero(Vector from, int row, Type to) {
+    if (from.type().isFloat()
+        ? from.doubles()[row] != 0
+        : from.type().storage() == Type.Storage.BYTES) {
+      Doubles.checkZero(ValueText.format(from, row), to);
+    }
   }
 
   /** Returns whether a cast leaves the stored values unchanged, so that it needs no conversion. */

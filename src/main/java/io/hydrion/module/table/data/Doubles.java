@@ -52,6 +52,27 @@ public final class Doubles {
     return result;
   }
 
+  /** Like {@link #checked}, for a product, a quotient or a power, which may also underflow to 0. */
+  public static double checkedProduct(double result, double x, double y) {
+    if (result == 0 && x != 0 && y != 0 && Double.isFinite(x) && Double.isFinite(y)) {
+      throw underflow(Type.F64);
+    }
+    return checked(result, x, y);
+  }
+
+  /** Fails if a text that has been read as 0 stands for a number that is too small for its type. */
+  public static void checkZero(byte[] text, Type type) {
+    for (int i = 0; i < text.length && text[i] != 'e' && text[i] != 'E'; i++) {
+      if (text[i] >= '1' && text[i] <= '9') {
+        throw underflow(type);
+      }
+    }
+  }
+
+  private static TableException underflow(Type type) {
+    return SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("the result is too close to 0 for %s", type);
+  }
+
   public static TableException overflow() {
     return SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("the result is out of range for F64");
   }

@@ -1,7 +1,6 @@
 package io.hydrion.module.table.data;
 
 import io.hydrion.util.Bytes;
-import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -72,10 +71,12 @@ public enum PostgresType {
 
   /** Returns the type of an array's elements, or null if the port knows no such array. */
   public static @Nullable PostgresType elementOf(int arrayOid) {
-    return Arrays.stream(values())
-        .filter(type -> type.arrayOid == arrayOid)
-        .findFirst()
-        .orElse(null);
+    for (PostgresType type : values()) {
+      if (type.arrayOid == arrayOid) {
+        return type;
+      }
+    }
+    return null;
   }
 
   /** Returns a column's {@code atttypmod}: the precision and scale of a decimal, or else -1. */

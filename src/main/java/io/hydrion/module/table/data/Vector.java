@@ -96,8 +96,11 @@ public record Vector(
     return keys.view();
   }
 
-  /** Creates a vector of one value, in the form that {@link #get} returns. */
+  /** Creates a vector of one value, in the form that {@link #get} returns. It is not copied. */
   public static Vector of(Type type, @Nullable Object value) {
+    if (value instanceof byte[] string) {
+      return ofStrings(type, 1, StringPool.of(string), null, null);
+    }
     ColumnBuilder one = new ColumnBuilder(type, Budget.NONE);
     one.appendValue(value);
     return one.view();

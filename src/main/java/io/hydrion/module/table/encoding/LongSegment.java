@@ -43,7 +43,7 @@ record LongSegment(Type type, Longs values, long[] nulls, long low, long high) i
     long high = Long.MIN_VALUE;
     long min = type.min();
     long max = type.max();
-    long[] batch = new long[Scratch.ROWS];
+    long[] batch = new long[Longs.batchLength(values.size())];
     for (int from = 0; from < values.size(); from += Scratch.ROWS) {
       int n = Math.min(Scratch.ROWS, values.size() - from);
       values.read(from, n, batch);

@@ -37,9 +37,14 @@ public sealed interface Longs
   /**
    * Decodes values starting at a multiple of {@link Scratch#ROWS}.
    *
-   * @param to has space for a whole batch, however few values are wanted
+   * @param to has at least the {@link #batchLength} of {@code n}
    */
   void read(int from, int n, long[] to);
+
+  /** Returns the length of an array into which so many values can be decoded, a batch at a time. */
+  static int batchLength(int values) {
+    return Math.ceilDiv(Math.min(values, Scratch.ROWS), Packed.LANES) * Packed.LANES;
+  }
 
   long get(int i);
 

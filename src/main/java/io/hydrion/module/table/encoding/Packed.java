@@ -11,7 +11,7 @@ import io.hydrion.module.table.data.Scratch;
  */
 public record Packed(int size, long base, int bits, long[] words) implements Longs {
   static final int BITS_STEP = 4;
-  private static final int LANES = 128;
+  static final int LANES = 128;
 
   static Packed of(long[] values, int n, long base, int bits) {
     long[] words = new long[words(n, bits)];

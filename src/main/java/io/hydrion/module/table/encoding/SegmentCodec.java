@@ -253,7 +253,7 @@ public final class SegmentCodec {
   }
 
   private static void checkCodes(Longs codes, int strings) {
-    long[] batch = new long[Scratch.ROWS];
+    long[] batch = new long[Longs.batchLength(codes.size())];
     for (int from = 0; from < codes.size(); from += Scratch.ROWS) {
       int n = Math.min(Scratch.ROWS, codes.size() - from);
       codes.read(from, n, batch);

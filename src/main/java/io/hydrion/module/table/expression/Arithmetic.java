@@ -39,7 +39,7 @@ public final class Arithmetic extends Evaluator {
     if (type().isFloat()) {
       double[] to = batch.scratch().doubles();
       compute(a.doubles(), b.doubles(), nulls, n, to);
-      checkOverflow(a.doubles(), b.doubles(), nulls, n, to);
+      checkRange(a.doubles(), b.doubles(), nulls, n, to);
       return Vector.ofDoubles(type(), n, to, nulls);
     }
     long[] to = batch.scratch().longs();
@@ -84,11 +84,16 @@ public final class Arithmetic extends Evaluator {
     }
   }
 
-  private static void checkOverflow(
+  private void checkRange(
       double[] a, double[] b, boolean @Nullable [] nulls, int n, double[] results) {
+    boolean mayUnderflow =
+        function == Function.MULTIPLY
+            || function == Function.DIVIDE
+            || function == Function.CHECKED_DIVIDE;
     for (int i = 0; i < n; i++) {
-      if (Double.isInfinite(results[i]) && (nulls == null || !nulls[i])) {
-        Doubles.checked(results[i], a[i], b[i]);
+      if ((Double.isInfinite(results[i]) || (mayUnderflow && results[i] == 0))
+          && (nulls == null || !nulls[i])) {
+        Doubles.checkedProduct(results[i], a[i], b[i]);
       }
     }
   }

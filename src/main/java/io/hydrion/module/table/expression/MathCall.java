@@ -67,7 +67,9 @@ final class MathCall extends Evaluator {
                   compute(Function.LOG10, second, 0), compute(Function.LOG10, value, 0));
           default -> power(value, second);
         };
-    return Doubles.checked(result, value, second);
+    return function == Function.EXP || function == Function.POWER
+        ? Doubles.checkedProduct(result, value, second)
+        : Doubles.checked(result, value, second);
   }
 
   private static double power(double base, double exponent) {

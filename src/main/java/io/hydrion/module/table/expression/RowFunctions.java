@@ -53,7 +53,7 @@ public final class RowFunctions {
           math("CBRT", Math::cbrt),
           math("LOG2", RowFunctions::log2),
           math("DEGREES", x -> Doubles.checked(Math.toDegrees(x), x, x)),
-          math("RADIANS", Math::toRadians),
+          math("RADIANS", x -> Doubles.checkedProduct(Math.toRadians(x), x, x)),
           row("ATAN2", F64, a -> Math.atan2(a.number(0), a.number(1)), F64, F64),
           row("PI", F64, a -> Math.PI),
           row("ISNAN", BOOL, a -> Double.isNaN(a.number(0)), F64),

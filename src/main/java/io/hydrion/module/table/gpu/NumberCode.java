@@ -143,8 +143,13 @@ final class NumberCode {
   private KernelValue toFloat(KernelValue value) {
     Register rounded = code.b64("cvt.f64.f32", code.b32("cvt.rn.f32.f64", value.register()));
     Register overflows = code.except(isInfinite(rounded), isInfinite(value.register()));
-    pass.failIf(overflows, value.isNull(), Failure.RANGE);
+    Register underflows = code.except(isZero(rounded), isZero(value.register()));
+    pass.failIf(code.predicate("or.pred", overflows, underflows), value.isNull(), Failure.RANGE);
     return KernelValue.anyDouble(rounded, value.isNull());
+  }
+
+  private Register isZero(Register number) {
+    return code.test("eq.f64", number, immediate(0));
   }
 
   Register isInfinite(Register number) {
@@ -162,15 +167,30 @@ final class NumberCode {
         && value.high() < Doubles.order(Double.POSITIVE_INFINITY);
   }
 
-  /** Emits the check that an operation on finite doubles has a finite result. */
+  /**
+   * Emits the check that an operation on finite doubles has a finite result.
+   *
+   * @param isProduct whether the result may also underflow; see {@link Doubles#checkedProduct}
+   */
   private KernelValue checked(
-      Register result, KernelValue left, KernelValue right, @Nullable Register isNull) {
-    Register overflows = isInfinite(result);
-    for (KernelValue operand : List.of(left, right)) {
-      overflows =
-          isFinite(operand) ? overflows : code.except(overflows, isInfinite(operand.register()));
+      Register result,
+      KernelValue left,
+      KernelValue right,
+      @Nullable Register isNull,
+      boolean isProduct) {
+    Register fails = isInfinite(result);
+    if (isProduct) {
+      Register underflows = isZero(result);
+      for (KernelValue operand : List.of(left, right)) {
+        underflows =
+            mayBe(operand, 0) ? code.except(underflows, isZero(operand.register())) : underflows;
+      }
+      fails = code.predicate("or.pred", fails, underflows);
     }
-    pass.failIf(overflows, isNull, Failure.RANGE);
+    for (KernelValue operand : List.of(left, right)) {
+      fails = isFinite(operand) ? fails : code.except(fails, isInfinite(operand.register()));
+    }
+    pass.failIf(fails, isNull, Failure.RANGE);
     return KernelValue.anyDouble(result, isNull);
   }
 
@@ -258,12 +278,18 @@ final class NumberCode {
     Register isNull = code.either(left.isNull(), right.isNull());
     Register hasNoResult = isNull;
     if (function == Function.CHECKED_DIVIDE && mayBe(right, 0)) {
-      Register isZero = code.test("eq.f64", right.register(), immediate(0));
+      Register isZero = isZero(right.register());
       Register isNan = code.test("nan.f64", left.register(), left.register());
       pass.failIf(code.except(isZero, isNan), isNull, Failure.DIVISION);
       hasNoResult = code.either(isNull, isZero);
     }
-    return checked(code.b64(opcode, left.register(), right.register()), left, right, hasNoResult)
+    boolean isProduct = function != Function.ADD && function != Function.SUBTRACT;
+    return checked(
+            code.b64(opcode, left.register(), right.register()),
+            left,
+            right,
+            hasNoResult,
+            isProduct)
         .withNull(isNull);
   }
 
@@ -271,7 +297,7 @@ final class NumberCode {
   private @Nullable KernelValue power(KernelValue base, @Nullable Object exponent) {
     Register x = base.register();
     if (Objects.equals(exponent, 2.0)) {
-      return checked(code.b64("mul.rn.f64", x, x), base, base, base.isNull());
+      return checked(code.b64("mul.rn.f64", x, x), base, base, base.isNull(), true);
     }
     // Adding zero turns -0 into 0.
     return Objects.equals(exponent, 0.5)

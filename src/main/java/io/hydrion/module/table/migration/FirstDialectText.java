@@ -115,7 +115,7 @@ final class FirstDialectText {
         int size = at(i + 1).is("VARYING") ? i + 2 : i + 1;
         int last = at(size).is("(") ? closers[size] : size - 1;
         for (int part = i; part <= last; part++) {
-          spelled[part] = part == i ? "VARCHAR" : "";
+          spelled[part] = part == i ? "TEXT" : "";
         }
       }
       default -> {}

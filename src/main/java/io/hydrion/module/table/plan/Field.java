@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * A column of a relation.
  *
- * @param charType is set for a TEXT that SQL takes for a CHAR(n). Of a plan's operators, only the
- *     topmost projection may have one.
+ * @param charType is set for a TEXT that SQL takes for a CHAR or a VARCHAR. Of a plan's operators,
+ *     only the topmost projection may have one.
  */
 public record Field(String name, Type type, @Nullable CharType charType) {
   public Field(String name, Type type) {
@@ -34,21 +34,29 @@ public record Field(String name, Type type, @Nullable CharType charType) {
   public static Schema schemaOf(List<Field> fields) {
     Schema.Builder schema = Schema.builder();
     for (Field field : fields) {
-      CharType charType = field.charType;
-      schema.add(field.name, field.type, true, false, charType == null ? 0 : charType.length());
-      if (charType != null) {
+      CharType padded = field.paddedType();
+      int length =
+          padded != null ? padded.length() : field.charType == null ? 0 : Column.ANY_LENGTH;
+      schema.add(field.name, field.type, true, false, length);
+      if (padded != null) {
         schema.trim(field.name);
       }
     }
     return schema.build();
   }
 
+  /** Returns the type of a CHAR, or null. Clients see a VARCHAR as a TEXT. */
+  public @Nullable CharType paddedType() {
+    return CharType.VARYING.equals(charType) ? null : charType;
+  }
+
   public PostgresType postgresType() {
-    return charType == null ? PostgresType.of(type) : PostgresType.BPCHAR;
+    return paddedType() == null ? PostgresType.of(type) : PostgresType.BPCHAR;
   }
 
   public int postgresModifier() {
-    return charType == null ? PostgresType.modifier(type) : PostgresType.modifier(charType);
+    CharType padded = paddedType();
+    return padded == null ? PostgresType.modifier(type) : PostgresType.modifier(padded);
   }
 
   public String typeName() {

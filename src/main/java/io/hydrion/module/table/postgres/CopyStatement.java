@@ -14,6 +14,7 @@ import io.hydrion.server.BlockingConnection;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -23,9 +24,12 @@ import org.jspecify.annotations.Nullable;
  * for one TABLE.LOAD and so adds all or none.
  */
 final class CopyStatement {
-  /** These leave TABLE.LOAD nothing to infer, and it takes them as STRICT. */
+  /** These leave TABLE.LOAD nothing to infer. */
   private static final List<String> LOAD_OPTIONS =
       List.of("XX", "FORMAT", "CSV", "HEADER", "DELIMITER", ",", "NULL", "");
+
+  /** The cluster version from which all nodes know the option STRICT. */
+  private static final int STRICT_VERSION = 2;
 
   private static final Pattern LINE = Pattern.compile("^line (\\d+)");
 
@@ -186,13 +190,16 @@ final class CopyStatement {
   }
 
   private @Nullable Object load(String key, CopyDecoder decoder, CopyFormat format) {
-    List<Object> transaction = session.transaction.options();
+    List<Object> options = new ArrayList<>(LOAD_OPTIONS);
+    if (session.executor.clusterVersion() >= STRICT_VERSION) {
+      options.add("STRICT");
+    }
+    options.addAll(session.transaction.options());
     RespWriter command = new RespWriter();
-    command.array(LOAD_OPTIONS.size() + transaction.size() + 3L);
+    command.array(options.size() + 3L);
     command.bulk("TABLE.LOAD");
     command.bulk(Bytes.utf8(key));
-    LOAD_OPTIONS.forEach(command::bulk);
-    transaction.forEach(word -> command.bulk(word.toString()));
+    options.forEach(word -> command.bulk(word.toString()));
     decoder.finish(command);
     reserve(command.bytes().length);
     try {

@@ -5,8 +5,8 @@ import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 
 import io.hydrion.config.Settings;
 import io.hydrion.memory.NoMemoryException;
+import io.hydrion.module.table.UniqueKey;
 import io.hydrion.module.table.data.PostgresType;
-import io.hydrion.module.table.data.SqlState;
 import io.hydrion.server.BlockingConnection;
 import io.hydrion.util.Bytes;
 import io.netty.buffer.ByteBuf;
@@ -14,8 +14,6 @@ import io.netty.buffer.Unpooled;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Reads a client's messages, and writes the server's. Those are buffered until {@link #flush}. */
@@ -25,8 +23,6 @@ final class MessageChannel {
 
   /** Enough to close a portal and its statement, and to sync. */
   private static final int AHEAD_MAX = 3;
-
-  private static final Pattern CONSTRAINT = Pattern.compile("unique constraint \"(.*?)\": ");
 
   private final BlockingConnection client;
   private final Settings settings;
@@ -131,7 +127,7 @@ final class MessageChannel {
 
   void flush() {
     if (buffer.isReadable() && !hasEnded) {
-      client.write(buffer.array(), 0, buffer.writerIndex());
+      client.send(buffer.array(), 0, buffer.writerIndex());
       buffer = Unpooled.buffer();
     }
   }
@@ -159,9 +155,9 @@ final class MessageChannel {
     if (error.getMessage().equals(PreparedSql.CHANGED_RESULT)) {
       int8('R').string("RevalidateCachedQuery"); // by this name, drivers know to prepare again
     }
-    Matcher constraint = CONSTRAINT.matcher(error.getMessage());
-    if (error.state().equals(SqlState.UNIQUE_VIOLATION.code()) && constraint.find()) {
-      int8('n').string(constraint.group(1));
+    String constraint = UniqueKey.nameIn(error.getMessage());
+    if (constraint != null) {
+      int8('n').string(constraint);
     }
     int8(0).end();
     flush();

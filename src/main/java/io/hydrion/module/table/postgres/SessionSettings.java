@@ -18,8 +18,9 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
-import java.util.regex.MatchResult;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -81,6 +82,10 @@ final class SessionSettings {
           variable(ISOLATION, READ_COMMITTED, LEVELS),
           variable(READ_ONLY_MODE, "off", BOOLEAN));
 
+  private static final Map<String, Setting> BY_LOWER_NAME =
+      ALL.stream()
+          .collect(Collectors.toMap(setting -> Bytes.lower(setting.name), setting -> setting));
+
   /** The settings whose values the client is told without asking. */
   private static final List<String> REPORTED =
       List.of(
@@ -132,10 +137,9 @@ final class SessionSettings {
   }
 
   private static Setting find(String name) {
-    for (Setting setting : ALL) {
-      if (setting.name.equalsIgnoreCase(name)) {
-        return setting;
-      }
+    Setting setting = BY_LOWER_NAME.get(Bytes.lower(name));
+    if (setting != null) {
+      return setting;
     }
     String advice = name.equals("tables") ? ": information_schema.tables lists the tables" : "";
     throw new PostgresException(
@@ -218,9 +222,13 @@ final class SessionSettings {
     return all;
   }
 
-  /** Returns the options of TABLE.SQL for the time zone and the order of dates. */
+  /** Returns the options of TABLE.SQL for the time zone and the order of dates, if it needs any. */
   List<Object> timeOptions() {
-    return List.of("TIMEZONE", get(TIME_ZONE), "DATESTYLE", dateOrder());
+    String zone = get(TIME_ZONE);
+    TimeSettings.DateOrder order = dateOrder();
+    return zone.equals("UTC") && order == TimeSettings.DEFAULT.order()
+        ? List.of()
+        : List.of("TIMEZONE", zone, "DATESTYLE", order);
   }
 
   TimeSettings times() {
@@ -241,8 +249,10 @@ final class SessionSettings {
   }
 
   long timeoutMillis() {
-    MatchResult duration =
-        DURATION.matcher(Bytes.lower(get("statement_timeout"))).results().findFirst().orElseThrow();
+    Matcher duration = DURATION.matcher(Bytes.lower(get("statement_timeout")));
+    if (!duration.matches()) {
+      throw new IllegalStateException("SET has accepted an invalid timeout");
+    }
     int unit =
         switch (duration.group(2)) {
           case "s" -> 1000;

@@ -62,6 +62,9 @@ final class SqlExecutor {
   /** Any thread may call this. */
   void setCancelled(boolean value) {
     isCancelled = value;
+    if (value) {
+      client.wake();
+    }
   }
 
   void checkCancelled() {
@@ -70,10 +73,13 @@ final class SqlExecutor {
     }
   }
 
-  /** A change on another node is left to finish, since its outcome would otherwise be unknown. */
-  private void cancelIfAsked(boolean isChange) {
+  /**
+   * Returns whether the client has asked to cancel. A change on another node is left to finish,
+   * since its outcome would otherwise be unknown.
+   */
+  private boolean cancelIfAsked(boolean isChange) {
     if (!isCancelled) {
-      return;
+      return false;
     }
     port.context.queries().inBackground().stream()
         .filter(query -> query.clientId() == client.session().id())
@@ -82,9 +88,14 @@ final class SqlExecutor {
     if (forwarding != null && !isChange) {
       forwarding.abandon();
     }
+    return true;
   }
 
   // ---- commands
+
+  int clusterVersion() {
+    return port.context.clusterVersion();
+  }
 
   /** Runs a command that changes no data. Its arguments are byte arrays, strings or numbers. */
   @Nullable Object call(List<?> arguments) {
@@ -167,11 +178,12 @@ final class SqlExecutor {
     }
     command.add("TYPES");
     values.forEach(value -> command.add(value.kind()));
-    List<Integer> nulls =
-        IntStream.rangeClosed(1, values.size())
-            .filter(n -> values.get(n - 1).bytes() == null)
-            .boxed()
-            .toList();
+    List<Integer> nulls = new ArrayList<>();
+    for (int i = 0; i < values.size(); i++) {
+      if (values.get(i).bytes() == null) {
+        nulls.add(i + 1);
+      }
+    }
     if (!nulls.isEmpty()) {
       Collections.addAll(command, "NULLS", nulls.size());
       command.addAll(nulls);

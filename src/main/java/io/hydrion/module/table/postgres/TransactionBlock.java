@@ -5,7 +5,6 @@ import static io.hydrion.module.table.postgres.PostgresException.NO_TRANSACTION;
 import static io.hydrion.module.table.postgres.PostgresException.READ_ONLY;
 import static io.hydrion.module.table.postgres.PostgresException.UNKNOWN_SAVEPOINT;
 
-import io.hydrion.module.table.data.SqlState;
 import io.hydrion.server.BlockingConnection;
 import java.util.ArrayList;
 import java.util.List;
@@ -146,8 +145,8 @@ final class TransactionBlock {
       needsSync |= reply != null;
       return reply;
     } else if (isView && changes.isSharded()) {
-      throw SqlState.ACTIVE_SQL_TRANSACTION.error(
-          "the views of a sharded cluster cannot be changed in a transaction: turn on autocommit");
+      throw TransactionTicket
+          .noViews(); // the statement may have no key that leads to the transaction
     }
     changes.use(keys, needsSnapshot);
     Object reply = command.get();

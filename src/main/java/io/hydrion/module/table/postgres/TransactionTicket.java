@@ -1,5 +1,6 @@
 package io.hydrion.module.table.postgres;
 
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -31,6 +32,14 @@ public record TransactionTicket(long id, long step, long savepoint, boolean hasS
         Long.parseLong(parts.group(2)),
         Long.parseLong(parts.group(3)),
         parts.group(4).equals("1"));
+  }
+
+  /**
+   * Returns the error for a change of a view, which all nodes of a sharded cluster must agree on.
+   */
+  public static TableException noViews() {
+    return SqlState.ACTIVE_SQL_TRANSACTION.error(
+        "the views of a sharded cluster cannot be changed in a transaction: turn on autocommit");
   }
 
   @Override

@@ -109,14 +109,12 @@ final class Commit {
 
   /** Returns the stored table, or null. A key that has got another type is a conflict. */
   private @Nullable TableValue find(Request request, Target target) {
-    Entry entry = request.key(target.key);
-    if (!request.db().write(entry)) {
-      return null;
-    } else if (entry.isObject()
-        && request.db().partition(entry).object(entry) instanceof TableValue table) {
-      return table;
+    Entry entry = request.writeKey(target.key);
+    TableValue table = TableAccess.find(request, entry);
+    if (table == null && entry.exists()) {
+      throw Draft.conflict();
     }
-    throw Draft.conflict();
+    return table;
   }
 
   private void prepare(Request request) {
@@ -204,6 +202,7 @@ final class Commit {
       if (table == null) {
         return new Write(0, () -> stored.drop(request, target.key));
       }
+      stored.checkFormat(table.table().schema());
       StoredTables.checkSize(request, table.table().bytes());
       return new Write(
           table.loggedBytes(), () -> stored.storeUnchecked(request, target.key, table, false));

@@ -47,10 +47,13 @@ final class Dependencies {
 
   /** Returns the tables and views that SQL text names itself. */
   static List<String> names(String text) {
-    return SqlStatements.tables(text).stream()
-        .filter(table -> table.schema() == null)
-        .map(TableName::name)
-        .toList();
+    List<String> names = new ArrayList<>();
+    for (TableName table : SqlStatements.tables(text)) {
+      if (table.schema() == null) {
+        names.add(table.name());
+      }
+    }
+    return names;
   }
 
   /** Fails unless the client may read the views and the tables behind them. */

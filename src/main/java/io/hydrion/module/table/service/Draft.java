@@ -52,11 +52,19 @@ record Draft(
     return current.version().origin() == null ? current.fork() : current;
   }
 
-  /** Applies a change of rows, unless it violates a key. */
-  Draft with(Workspace.RowChange change) {
+  /**
+   * Applies a change of rows, unless it violates a key.
+   *
+   * @param stored the current version of a base that comes from a snapshot; otherwise null
+   */
+  Draft with(Workspace.RowChange change, @Nullable TableValue stored) {
     TableValue before = fork();
     TableValue after = before.with(change.part());
-    KeyLookup.checkAdded(before.version(), after.version());
+    Table latest =
+        isWhole || stored == null || !stored.schema().equals(before.schema())
+            ? null
+            : stored.version();
+    KeyLookup.checkAdded(before.version(), after.version(), latest);
     return new Draft(base, after, isWhole, indexes, hasRead || change.hasRead());
   }
 

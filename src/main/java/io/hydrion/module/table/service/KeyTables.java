@@ -114,9 +114,7 @@ final class KeyTables {
     Entry record = partition == null ? null : partition.peek(key);
     AtomicReference<@Nullable TableValue> table = new AtomicReference<>();
     if (partition != null && record != null && record.type() == ValueType.OBJECT) {
-      partition.withValue(
-          record,
-          (in, whole) -> table.set(in.object(whole) instanceof TableValue value ? value : null));
+      partition.withValue(record, (in, whole) -> table.set(TableValue.in(in, whole)));
     }
     return table.get();
   }

@@ -1,5 +1,7 @@
 package io.hydrion.module.table.service;
 
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+
 import io.hydrion.execution.Request;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.Type;
@@ -101,9 +103,15 @@ record LoadArguments(
     if (data == 0) {
       throw new CommandError(Errors.SYNTAX);
     }
-    // These are the options of COPY. It cannot say STRICT, since it may be forwarded to a node of
-    // an earlier build.
-    if (mustExist && ",".equals(delimiter) && nulls.equals(List.of("")) && decimalMark == null) {
+    // In cluster version 1, a COPY has these options and cannot say STRICT. Its node may still be
+    // at that version when this one is not.
+    if (mustExist
+        && request.settings().get(CLUSTER_ENABLED)
+        && format == LoadOptions.Format.CSV
+        && Boolean.TRUE.equals(hasHeader)
+        && ",".equals(delimiter)
+        && nulls.equals(List.of(""))
+        && decimalMark == null) {
       flags.add(CsvOptions.Flag.STRICT);
     }
     CsvOptions csv =

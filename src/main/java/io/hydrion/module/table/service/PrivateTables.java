@@ -7,6 +7,8 @@ import io.hydrion.module.table.postgres.TransactionTicket;
 import io.hydrion.module.table.service.SqlTransaction.Changes;
 import io.hydrion.module.table.service.SqlTransaction.ViewDraft;
 import io.hydrion.module.table.service.TableChanges.Built;
+import io.hydrion.module.table.sql.text.SqlChange.IfExists;
+import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import java.util.HashMap;
@@ -34,6 +36,11 @@ final class PrivateTables implements Workspace {
     command = transaction.beginCommand(ticket);
     changes = transaction.changesAt(ticket.step());
     nextStep = ticket.step() + 1;
+  }
+
+  @Override
+  public boolean isShared() {
+    return false;
   }
 
   private static ByteKey name(Request request, int key) {
@@ -90,7 +97,9 @@ final class PrivateTables implements Workspace {
       transaction.noteRead(name(request, key));
     }
     if (!change.isEmpty()) {
-      change(request, key, draft -> draft.with(change));
+      TableValue latest =
+          transaction.hasSnapshot ? TableAccess.find(request, request.writeKey(key)) : null;
+      change(request, key, draft -> draft.with(change, latest));
     }
   }
 
@@ -123,18 +132,30 @@ final class PrivateTables implements Workspace {
     return changes.applyTo(stored.views(request));
   }
 
-  /** Creates or replaces a view, or drops it if {@code view} is null. */
-  void setView(Request request, String name, @Nullable View view) {
+  @Override
+  public void checkViewChange(Request request) {
+    if (stored.hasClusterCatalog(request)) {
+      throw TransactionTicket.noViews();
+    }
+  }
+
+  @Override
+  public void setView(
+      Request request, RespWriter out, String name, @Nullable View view, IfExists ifExists) {
+    if (ifExists == IfExists.FAIL && view(request, name) != null) {
+      throw ViewChanges.exists(name);
+    }
     ViewDraft own = changes.views().get(name);
     update(
         changes.with(
             nextStep,
             name,
             new ViewDraft(own == null ? stored.view(request, name) : own.base(), view)));
+    out.ok();
   }
 
-  /** Whether the transaction has a table with a name, or null if it has left that key alone. */
-  @Nullable Boolean hasTable(String name) {
+  @Override
+  public @Nullable Boolean hasTable(String name) {
     Draft own = changes.tables().get(new ByteKey(Bytes.utf8(name)));
     return own == null ? null : own.table() != null;
   }

@@ -1,6 +1,7 @@
 package io.hydrion.module.table.service;
 
 import io.hydrion.execution.Request;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.cpu.TableUpdates;
 import io.hydrion.module.table.data.SqlState;
@@ -16,7 +17,6 @@ import io.hydrion.protocol.RespWriter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -63,12 +63,15 @@ final class SqlChanges {
         out.ok();
       }
       case SqlChange.Drop drop -> command.drop(request, out, drop);
-      case SqlChange.Insert insert -> command.insert(request, insert, true);
-      case SqlChange.Update update when command.workspace instanceof PrivateTables ->
-          command.updatePrivately(request, update);
+      case SqlChange.Insert insert -> {
+        if (!command.tryInsertInline(request, out, insert)) {
+          command.insert(request, insert, true);
+        }
+      }
       case SqlChange.Update update ->
           changes.change(
               request,
+              command.workspace,
               (now, table, query) -> {
                 SqlRows rows = command.snapshot(now, table);
                 return () -> rows.changed(update, table);
@@ -83,10 +86,10 @@ final class SqlChanges {
    * checked only for that key.
    */
   private void checkName(Request request, String name) {
-    List<String> names =
-        IntStream.range(FIRST, FIRST + keys)
-            .mapToObj(key -> TableArguments.tableName(request, key))
-            .toList();
+    List<String> names = new ArrayList<>();
+    for (int key = FIRST; key < FIRST + keys; key++) {
+      names.add(TableArguments.tableName(request, key));
+    }
     if (names.isEmpty() || !names.getFirst().equalsIgnoreCase(name) || names.indexOf(name) > 0) {
       throw TableException.invalid("'%s' must be the first key, since it is changed", name);
     }
@@ -97,6 +100,11 @@ final class SqlChanges {
    * table.
    */
   private SqlRows snapshot(Request request, @Nullable TableValue first) {
+    return snapshot(request, first, statement, query);
+  }
+
+  /** Like {@link #snapshot(Request, TableValue)}, for some SQL and a query with other limits. */
+  private SqlRows snapshot(Request request, @Nullable TableValue first, String sql, Query on) {
     List<Plan.Scan> scans = new ArrayList<>();
     for (int key = first == null ? FIRST + 1 : FIRST; key < FIRST + keys; key++) {
       if (key > FIRST && workspace.isView(request, key)) {
@@ -106,9 +114,9 @@ final class SqlChanges {
           key == FIRST && first != null ? first : workspace.require(request, key, false);
       scans.add(new Plan.Scan(TableArguments.tableName(request, key), table.version()));
     }
-    SqlScope scope = new SqlScope(tables, workspace, request, statement, query);
+    SqlScope scope = new SqlScope(tables, workspace, request, sql, on);
     return new SqlRows(
-        scans, scope, parameters, query, plan -> tables.gpu().execute(plan, query, device));
+        scans, scope, parameters, on, plan -> tables.gpu().execute(plan, on, device));
   }
 
   private @Nullable TableValue existing(Request request) {
@@ -129,23 +137,32 @@ final class SqlChanges {
         (again, to, typed) -> TableReplies.describe(List.of(), typed, to));
   }
 
-  /** In an SQL transaction, nobody else changes the table, and the commit finds the conflicts. */
-  private void updatePrivately(Request request, SqlChange.Update update) {
-    record Updated(Workspace.RowChange change, long rows) {}
+  /**
+   * Inserts a few rows of constants on the calling thread, which takes less time than waking
+   * another. Returns false if the statement does not qualify.
+   */
+  private boolean tryInsertInline(Request request, RespWriter out, SqlChange.Insert insert) {
+    if (request.byteCount() > SqlChange.SHORT_LENGTH_MAX || !insert.hasOnlyConstants()) {
+      return false;
+    }
     TableValue table = find(request);
-    SqlRows rows = snapshot(request, table);
-    tables.await(
-        request,
-        query,
-        () -> {
-          TableUpdates.Change changed = rows.changed(update, table).rows();
-          return new Updated(
-              Workspace.RowChange.of(table, changed, true), changed.deleted().length);
-        },
-        (again, to, updated) -> {
-          workspace.apply(again, FIRST, table, updated.change);
-          to.integer(updated.rows);
-        });
+    Workspace.RowChange change;
+    try {
+      Query small = tables.smallQuery(TableChanges.MILLIS_MAX);
+      change = inserted(table, snapshot(request, table, "", small), insert);
+    } catch (NoMemoryException e) {
+      return false;
+    }
+    workspace.apply(request, FIRST, table, change);
+    out.integer(change.inserted());
+    return true;
+  }
+
+  private static Workspace.RowChange inserted(
+      TableValue table, SqlRows rows, SqlChange.Insert insert) {
+    TableUpdates.Change added = rows.inserted(insert);
+    return Workspace.RowChange.of(
+        table, added, rows.hasReadFirst() || insert.onConflict().get() != null);
   }
 
   /**
@@ -157,15 +174,11 @@ final class SqlChanges {
     tables.await(
         request,
         query,
-        () -> {
-          TableUpdates.Change added = rows.inserted(insert);
-          return Workspace.RowChange.of(
-              table, added, rows.hasReadFirst() || insert.onConflict().get() != null);
-        },
+        () -> inserted(table, rows, insert),
         (again, to, change) -> {
           TableValue now = find(again);
           if (mayCompact
-              && workspace instanceof StoredTables
+              && workspace.isShared()
               && !change.part().onlyInserts()
               && now.version().isLoose()) {
             new Compaction(tables, FIRST, query)

@@ -87,7 +87,7 @@ final class SqlScope {
     this.query = query;
     isolation = service.sources.newIsolation(request);
     keyTables = new KeyTables(request, isolation);
-    arePrivate = workspace instanceof PrivateTables;
+    arePrivate = !workspace.isShared();
     // Only INSERT with VALUES can be longer than a query. Scanning it would stall the event loop.
     String scanned = statement.length() > SourceText.LENGTH_MAX ? "" : statement;
     dependencies = new Dependencies(name -> workspace.view(request, name), scanned);
@@ -289,10 +289,11 @@ final class SqlScope {
     List<Field> fields = declared(plan);
     List<Expression> values = new ArrayList<>();
     for (Field column : saved) {
-      // A TEXT may since have become a CHAR(n), whose values are trimmed texts.
+      // A TEXT or VARCHAR may since have become the other, or a CHAR(n), whose values are trimmed.
+      Field wanted = new Field(column.name(), column.type(), column.paddedType());
       int position =
           IntStream.range(0, fields.size())
-              .filter(i -> fields.get(i).equals(column) || asText(fields.get(i)).equals(column))
+              .filter(i -> fields.get(i).equals(column) || asText(fields.get(i)).equals(wanted))
               .findFirst()
               .orElse(-1);
       int withZone = fields.indexOf(new Field(column.name(), Type.TIMESTAMPTZ));

@@ -379,13 +379,9 @@ final class SqlTransaction implements Cursors.Cursor {
     Entry name = new Entry().key(key.bytes(), 0, key.bytes().length, keyspace.seed());
     Partition partition = keyspace.shardOfSlot(name.slot()).partition(database);
     Entry record = partition == null ? null : partition.peek(name);
-    return partition != null
-            && record != null
-            && !record.isCold()
-            && record.isObject()
-            && partition.object(record) instanceof TableValue table
-        ? table
-        : null;
+    return partition == null || record == null || record.isCold()
+        ? null
+        : TableValue.in(partition, record);
   }
 
   @Override

@@ -126,11 +126,9 @@ final class SqlTransactions {
     }
     ByteKey key = new ByteKey(entry.copyKey());
     TableValue old =
-        entry.exists()
-                && entry.isObject()
-                && request.db().partition(entry).object(entry) instanceof TableValue table
-            ? table
-            : new TableValue(Table.empty(requireNonNull(next).schema()));
+        Objects.requireNonNullElseGet(
+            TableAccess.find(request, entry),
+            () -> new TableValue(Table.empty(requireNonNull(next).schema())));
     for (SqlTransaction transaction : withSnapshot) {
       if (transaction.database == request.db().index()) {
         transaction.keep(key, old);

@@ -1,21 +1,29 @@
 package io.hydrion.module.table.service;
 
+import io.hydrion.command.CatalogChanges;
 import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.Request;
 import io.hydrion.memory.NoMemoryException;
+import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.format.TableLog;
 import io.hydrion.module.table.format.TableLog.Definition;
 import io.hydrion.module.table.format.TableLog.Part;
 import io.hydrion.module.table.service.TableChanges.Built;
+import io.hydrion.module.table.sql.text.SqlChange.IfExists;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
+import io.hydrion.store.catalog.CatalogEntry;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,10 +31,40 @@ import org.jspecify.annotations.Nullable;
  * TABLE.APPLY. Thread-safe.
  */
 final class StoredTables implements Workspace {
-  private final SqlTransactions transactions;
+  /** The cluster version from which all nodes can read version 2 of the table format. */
+  static final int CLUSTER_VERSION_OF_FORMAT_2 = 2;
 
-  StoredTables(SqlTransactions transactions) {
+  private final SqlTransactions transactions;
+  private final CatalogChanges catalog;
+  private final IntSupplier clusterVersion;
+
+  StoredTables(SqlTransactions transactions, CatalogChanges catalog, IntSupplier clusterVersion) {
     this.transactions = transactions;
+    this.catalog = catalog;
+    this.clusterVersion = clusterVersion;
+  }
+
+  /** Whether a change of the catalog goes through the consensus of a sharded cluster. */
+  boolean hasClusterCatalog(Request request) {
+    return catalog.isForCluster(request);
+  }
+
+  @Override
+  public boolean isShared() {
+    return true;
+  }
+
+  /** Refuses a new definition that a node of an earlier build could not read. */
+  void checkFormat(Schema schema) {
+    checkFormat(schema, clusterVersion.getAsInt());
+  }
+
+  static void checkFormat(Schema schema, int clusterVersion) {
+    if (clusterVersion < CLUSTER_VERSION_OF_FORMAT_2 && TableLog.versionOf(schema) > 1) {
+      throw SqlState.FEATURE_NOT_SUPPORTED.error(
+          "a table can have keys, defaults, CHAR, SMALLINT and NUMERIC columns once all nodes are"
+              + " upgraded");
+    }
   }
 
   @Override
@@ -46,6 +84,44 @@ final class StoredTables implements Workspace {
     return View.among(request.keyspace().catalog().entries())
         .filter(view -> view.entry().database() == request.db().index())
         .toList();
+  }
+
+  @Override
+  public void checkViewChange(Request request) {}
+
+  @Override
+  public void setView(
+      Request request, RespWriter out, String name, @Nullable View view, IfExists ifExists) {
+    int database = request.db().index();
+    request.propagation().logOnlyNamed();
+    catalog.apply(
+        request,
+        out,
+        entries -> {
+          List<CatalogEntry> next = new ArrayList<>(entries);
+          Optional<View> old =
+              View.among(entries)
+                  .filter(each -> each.entry().database() == database && each.name().equals(name))
+                  .findAny();
+          if (old.isPresent() && ifExists == IfExists.KEEP) {
+            return entries; // another node of the cluster was faster
+          } else if (old.isPresent() && ifExists == IfExists.FAIL) {
+            throw TableAccess.error(ViewChanges.exists(name));
+          }
+          old.ifPresent(replaced -> next.remove(replaced.entry()));
+          if (view != null) {
+            next.add(view.entry());
+          }
+          return next;
+        });
+    if (!catalog.isForCluster(request)) {
+      ViewChanges.log(request, name, view);
+    }
+  }
+
+  @Override
+  public @Nullable Boolean hasTable(String name) {
+    return null;
   }
 
   /**
@@ -90,6 +166,7 @@ final class StoredTables implements Workspace {
     if (!request.db().write(request.key(key))) {
       refuseView(request, key);
     }
+    checkFormat(built.table().schema());
     checkSize(request, built.table().bytes());
     requireRoomInLog(request, built.loggedBytes());
     storeUnchecked(request, key, built, keepsExpiry);
@@ -121,6 +198,7 @@ final class StoredTables implements Workspace {
   }
 
   void define(Request request, int key, TableValue table, Definition next) {
+    checkFormat(next.schema());
     Set<Integer> left = new HashSet<>(next.indexed());
     left.removeIf(id -> next.schema().columns().stream().noneMatch(column -> column.id() == id));
     append(request, key, table, table.decode(TableLog.definition(next.withIndexes(left))));

@@ -72,10 +72,15 @@ public final class TableAccess {
                 new String(Bytes.of(request.text(key, Schema.NAME_MAX)), UTF_8)));
   }
 
+  /** Returns the table at a key that has been looked up, or null if it has none. */
+  static @Nullable TableValue find(Request request, Entry entry) {
+    return entry.exists() ? TableValue.in(request.db().partition(entry), entry) : null;
+  }
+
   /** The table at an existing key. */
   static TableValue table(Request request, Entry entry) {
-    if (entry.isObject()
-        && request.db().partition(entry).object(entry) instanceof TableValue table) {
+    TableValue table = find(request, entry);
+    if (table != null) {
       return table;
     }
     if (tableString(entry) != null) {

@@ -100,11 +100,7 @@ final class TableChanges {
    * @param source the table as the query read it; null if it did not
    */
   static void checkUnchanged(Request request, int key, @Nullable TableValue source) {
-    Entry entry = request.key(key);
-    if (source != null
-        && !(request.db().write(entry)
-            && entry.isObject()
-            && request.db().partition(entry).object(entry).equals(source))) {
+    if (source != null && !source.equals(TableAccess.find(request, request.writeKey(key)))) {
       throw TableException.invalid("the destination changed while the query was reading it");
     }
   }
@@ -249,7 +245,7 @@ final class TableChanges {
       throw new CommandError(Errors.SYNTAX);
     }
     Change change = new Edit(TableArguments.text(request, 3), null);
-    change(request, change, true, tables.query(MILLIS_MAX));
+    change(request, stored, change, true, tables.query(MILLIS_MAX));
   }
 
   void update(Request request, RespWriter out) {
@@ -270,7 +266,7 @@ final class TableChanges {
       }
     }
     Change change = new Edit(all ? null : TableArguments.text(request, end + 1), values);
-    change(request, change, true, tables.query(MILLIS_MAX));
+    change(request, stored, change, true, tables.query(MILLIS_MAX));
   }
 
   /**
@@ -279,11 +275,12 @@ final class TableChanges {
    * @param mayCompact whether to compact the table first if it is much larger than its live rows
    *     require
    */
-  void change(Request request, Change change, boolean mayCompact, Query query) {
-    TableValue table = find(request);
+  void change(
+      Request request, Workspace workspace, Change change, boolean mayCompact, Query query) {
+    TableValue table = workspace.require(request, keyOf(request), true);
     Compaction compaction = new Compaction(tables, keyOf(request), query);
-    if (mayCompact && table.version().isLoose()) {
-      compaction.run(request, table, (again, to) -> change(again, change, false, query));
+    if (mayCompact && workspace.isShared() && table.version().isLoose()) {
+      compaction.run(request, table, (again, to) -> change(again, workspace, change, false, query));
       return;
     }
     Supplier<Computed> work = change.prepare(request, table, query);
@@ -296,17 +293,19 @@ final class TableChanges {
               computed.base,
               computed.rows.deleted(),
               Workspace.RowChange.of(computed.base, computed.rows, true),
-              compaction.remainder(computed.base, computed.rows));
+              workspace.isShared()
+                  ? compaction.remainder(computed.base, computed.rows)
+                  : Optional.empty());
         },
         (again, to, changed) -> {
-          TableValue now = find(again);
+          TableValue now = workspace.require(again, keyOf(again), true);
           if (!now.hasOnlyGrownSince(table) || !now.hasOnlyGrownSince(changed.base)) {
-            change(again, change, mayCompact, query);
+            change(again, workspace, change, mayCompact, query);
             return;
           } else if (changed.remainder.isEmpty()
               || !compaction.replace(
                   again, changed.base, changed.deleted, changed.remainder.get())) {
-            stored.apply(again, keyOf(again), now, changed.rows);
+            workspace.apply(again, keyOf(again), now, changed.rows);
           }
           to.integer(changed.deleted.length);
         });

@@ -87,12 +87,6 @@ public final class TableCommands {
   private static final int CURSORS_MAX = 1000;
   private static final long CURSOR_IDLE_MILLIS = 300_000;
 
-  /**
-   * The memory limit for a query that runs inline on the event loop. A query that needs more runs
-   * in the background, however few rows it has.
-   */
-  private static final long INLINE_BYTES_MAX = 256 * 1024;
-
   private final TableService tables;
   private final TableChanges changes;
   private final ViewChanges views;
@@ -451,7 +445,7 @@ public final class TableCommands {
     if (stages.device() == GpuEngine.Choice.GPU || stages.describes()) {
       return false;
     }
-    Query query = tables.smallQuery(stages.timeoutMillis(), INLINE_BYTES_MAX);
+    Query query = tables.smallQuery(stages.timeoutMillis());
     try {
       Map<String, Plan> scans = inputs.scans();
       Plan plan = stages.planIfShort(scans, query);
@@ -491,7 +485,7 @@ public final class TableCommands {
     if (stages.hasReplyOptions()) {
       throw TableException.invalid("FORMAT and WITHCURSOR can't be used with INTO");
     }
-    if (stages.workspace(tables) instanceof PrivateTables) {
+    if (!stages.workspace(tables).isShared()) {
       throw TableException.invalid("TRANSACTION can't be used with INTO");
     }
     Inputs inputs = inputs(request, keys, stages);

@@ -54,7 +54,7 @@ final class TableListing {
   static final int ENTRY_BYTES = 128;
 
   /**
-   * The first argument of a request for a part. An earlier build sends none, and gets no
+   * The first argument of a request for a part. Cluster version 1 has no arguments, and no
    * constraints.
    */
   private static final String WITH_CONSTRAINTS = "CONSTRAINTS";
@@ -71,6 +71,7 @@ final class TableListing {
   private final @Nullable FanOut fanOut;
   private final @Nullable TransactionTicket ticket;
   private final Map<ByteKey, Draft> drafts;
+  private final boolean hasConstraints;
 
   /**
    * Prepares a listing in a command's handler.
@@ -93,6 +94,9 @@ final class TableListing {
     readable = Authorization.keysOf(request, "table.sql_ro");
     writable = Authorization.writableKeys(request, "table.sql", "0", "");
     this.part = part;
+    hasConstraints =
+        cluster == null
+            || cluster.view().topology().version() >= StoredTables.CLUSTER_VERSION_OF_FORMAT_2;
     fanOut = cluster == null || part != null ? null : new FanOut(cluster, request);
   }
 
@@ -114,6 +118,7 @@ final class TableListing {
     if (fanOut != null) {
       List<byte[]> command =
           Stream.of("TABLE.CATALOG", WITH_CONSTRAINTS, ticket)
+              .limit(hasConstraints ? 3 : 1)
               .filter(Objects::nonNull)
               .map(word -> Bytes.of(word.toString()))
               .toList();

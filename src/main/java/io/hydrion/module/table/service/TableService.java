@@ -21,6 +21,12 @@ import java.util.random.RandomGenerator;
 
 /** Passes the queries of tables to the {@link QueryRunner}, and owns the GPU. Thread-safe. */
 public final class TableService implements AutoCloseable {
+  /**
+   * The memory limit for a query that runs inline on the event loop. A query that needs more runs
+   * in the background, however few rows it has.
+   */
+  private static final long INLINE_BYTES_MAX = 256 * 1024;
+
   final QueryRunner runner;
   final LiveSources sources;
   final Views views;
@@ -38,8 +44,8 @@ public final class TableService implements AutoCloseable {
     sources = new LiveSources(context);
     views = Views.of(context);
     transactions = new SqlTransactions(runner);
-    stored = new StoredTables(transactions);
     catalog = context.catalogChanges();
+    stored = new StoredTables(transactions, catalog, context::clusterVersion);
     MemoryBudget memory = context.data().budget();
     work = memory.work();
     clock = context.environment().clock();
@@ -81,9 +87,9 @@ public final class TableService implements AutoCloseable {
    * Creates a query that runs only on the calling thread, with a memory limit so small that it
    * needs no reservation.
    */
-  Query smallQuery(long timeoutMillis, long bytesMax) {
+  Query smallQuery(long timeoutMillis) {
     long nanos = TimeUnit.MILLISECONDS.toNanos(timeoutMillis);
-    return new Query(Runnable::run, 1, bytesMax, nanos, clock).seededBy(random);
+    return new Query(Runnable::run, 1, INLINE_BYTES_MAX, nanos, clock).seededBy(random);
   }
 
   /** Suspends the client while a background task runs and writes the reply. */

@@ -13,6 +13,8 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.format.TableCodec;
 import io.hydrion.module.table.format.TableLog;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ModuleOutput;
 import io.hydrion.store.object.ObjectType;
@@ -29,8 +31,9 @@ import org.jspecify.annotations.Nullable;
  *
  * @param identity shared by versions that differ only by inserted rows. It starts as a random
  *     number, and each other change adds one.
+ * @param type has the oldest encoding version that can hold the schema
  */
-public record TableValue(Table version, long identity) implements ObjectValue {
+public record TableValue(Table version, long identity, ObjectType type) implements ObjectValue {
   public static final ObjectType TYPE = new ObjectType("table", "hyd-table", new Loader());
 
   /** The encoding version rises with the format, so that a check need not read the value. */
@@ -41,7 +44,19 @@ public record TableValue(Table version, long identity) implements ObjectValue {
   private static final int CHANGE_BITS = 20;
 
   TableValue(Table version) {
-    this(version, (ThreadLocalRandom.current().nextLong() | Long.MIN_VALUE) & -1L << CHANGE_BITS);
+    this(
+        version,
+        (ThreadLocalRandom.current().nextLong() | Long.MIN_VALUE) & -1L << CHANGE_BITS,
+        typeOf(version.schema()));
+  }
+
+  private static ObjectType typeOf(Schema schema) {
+    return TableLog.versionOf(schema) == 1 ? TYPE : NEWEST_TYPE;
+  }
+
+  /** Returns the table that a record in memory holds, or null if it holds something else. */
+  static @Nullable TableValue in(Partition partition, Entry record) {
+    return record.isObject() && partition.object(record) instanceof TableValue table ? table : null;
   }
 
   private static final class Loader implements ObjectType.Loader {
@@ -79,7 +94,10 @@ public record TableValue(Table version, long identity) implements ObjectValue {
   TableValue with(TableLog.Part part) {
     Table.Successor next = version.next();
     part.change().accept(next);
-    return new TableValue(next.finish(), part.onlyInserts() ? identity : identity + 1);
+    return new TableValue(
+        next.finish(),
+        part.onlyInserts() ? identity : identity + 1,
+        part.isDefinition() ? typeOf(next.schema()) : type);
   }
 
   /** Returns a private version of this table. See {@link Table#fork}. */
@@ -123,12 +141,7 @@ public record TableValue(Table version, long identity) implements ObjectValue {
 
   @Override
   public ObjectValue withIdentity(long kept) {
-    return new TableValue(version, kept);
-  }
-
-  @Override
-  public ObjectType type() {
-    return TableLog.versionOf(schema()) == 1 ? TYPE : NEWEST_TYPE;
+    return new TableValue(version, kept, type);
   }
 
   @Override

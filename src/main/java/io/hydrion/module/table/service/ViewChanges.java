@@ -19,11 +19,9 @@ import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
-import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -48,10 +46,7 @@ record ViewChanges(TableService tables) {
     options.parameters().checkCount(0);
     TableAccess.require(Authorization.keys(request, true), change.name());
     Workspace workspace = options.workspace(tables);
-    if (workspace instanceof PrivateTables && tables.catalog.isForCluster(request)) {
-      throw SqlState.ACTIVE_SQL_TRANSACTION.error(
-          "the views of a sharded cluster cannot be changed in a transaction");
-    }
+    workspace.checkViewChange(request);
     boolean exists = workspace.view(request, change.name()) != null;
     if (options.describes()) {
       TableReplies.describe(List.of(), options.parameters(), out);
@@ -75,7 +70,7 @@ record ViewChanges(TableService tables) {
           "other views read '%s': drop them first, or omit CASCADE and RESTRICT to keep them",
           drop.name());
     }
-    commit(request, out, workspace, drop.name(), null, IfExists.REPLACE);
+    workspace.setView(request, out, drop.name(), null, IfExists.REPLACE);
   }
 
   private void create(Request request, int keys, ViewChange.Create create, TableStages options) {
@@ -94,7 +89,7 @@ record ViewChanges(TableService tables) {
       }
     }
     int database = request.db().index();
-    Boolean isOwnTable = workspace instanceof PrivateTables own ? own.hasTable(name) : null;
+    Boolean isOwnTable = workspace.hasTable(name);
     BooleanSupplier isTable =
         isOwnTable == null
             ? isTable(request, Bytes.utf8(name), query.budget())
@@ -112,7 +107,7 @@ record ViewChanges(TableService tables) {
           if (isKept(again, workspace, create)) {
             to.nil();
           } else {
-            commit(again, to, workspace, name, view, create.ifExists());
+            workspace.setView(again, to, name, view, create.ifExists());
           }
         });
   }
@@ -169,53 +164,10 @@ record ViewChanges(TableService tables) {
       words.add(View.encode(TableArguments.text(request, i)));
     }
     View view = argc == 2 ? null : View.of(request.db().index(), words);
-    commit(request, out, tables.stored, name, view, IfExists.REPLACE);
+    tables.stored.setView(request, out, name, view, IfExists.REPLACE);
   }
 
-  /** Stores a view, or drops the one with the name if {@code view} is null. */
-  private void commit(
-      Request request,
-      RespWriter out,
-      Workspace workspace,
-      String name,
-      @Nullable View view,
-      IfExists ifExists) {
-    if (workspace instanceof PrivateTables own) {
-      if (ifExists == IfExists.FAIL && own.view(request, name) != null) {
-        throw exists(name);
-      }
-      own.setView(request, name, view);
-      out.ok();
-      return;
-    }
-    int database = request.db().index();
-    request.propagation().logOnlyNamed();
-    tables.catalog.apply(
-        request,
-        out,
-        entries -> {
-          List<CatalogEntry> next = new ArrayList<>(entries);
-          Optional<View> old =
-              View.among(entries)
-                  .filter(each -> each.entry().database() == database && each.name().equals(name))
-                  .findAny();
-          if (old.isPresent() && ifExists == IfExists.KEEP) {
-            return entries; // another node of the cluster was faster
-          } else if (old.isPresent() && ifExists == IfExists.FAIL) {
-            throw TableAccess.error(exists(name));
-          }
-          old.ifPresent(replaced -> next.remove(replaced.entry()));
-          if (view != null) {
-            next.add(view.entry());
-          }
-          return next;
-        });
-    if (!tables.catalog.isForCluster(request)) {
-      log(request, name, view);
-    }
-  }
-
-  private static TableException exists(String name) {
+  static TableException exists(String name) {
     return SqlState.DUPLICATE_TABLE.error("there is already a view '%s'", name);
   }
 

@@ -54,8 +54,9 @@ public final class Views {
   }
 
   private static List<String> keys(Function<String, @Nullable View> lookUp, String statement) {
+    List<String> names = Dependencies.names(statement);
     if (statement.length() > SourceText.LENGTH_MAX) {
-      return Dependencies.names(statement);
+      return names;
     }
     String change =
         KeyFinders.sqlChange(new WordArguments(List.of("TABLE.SQL", "0", View.encode(statement))));
@@ -64,11 +65,16 @@ public final class Views {
           ? keys(lookUp, create.query())
           : List.of();
     }
+    int firstView = 0;
+    while (firstView < names.size() && lookUp.apply(names.get(firstView)) == null) {
+      firstView++;
+    }
+    if (firstView == names.size()) {
+      return names;
+    }
     // A change of a view gets only the view's name as its key, and TABLE.SQL then refuses it.
-    List<String> target =
-        change.isEmpty() ? List.of() : Dependencies.names(statement).stream().limit(1).toList();
-    return target.stream().anyMatch(name -> lookUp.apply(name) != null)
-        ? target
+    return firstView == 0 && !change.isEmpty()
+        ? names.subList(0, 1)
         : List.copyOf(new Dependencies(lookUp, statement).tables);
   }
 

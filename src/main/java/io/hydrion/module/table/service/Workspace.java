@@ -6,6 +6,8 @@ import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.format.TableLog;
 import io.hydrion.module.table.format.TableLog.Part;
 import io.hydrion.module.table.service.TableChanges.Built;
+import io.hydrion.module.table.sql.text.SqlChange.IfExists;
+import io.hydrion.protocol.RespWriter;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -33,6 +35,12 @@ sealed interface Workspace permits StoredTables, PrivateTables {
     }
   }
 
+  /**
+   * Whether these are the tables that all clients see. Only those change while a command waits, and
+   * only those are compacted.
+   */
+  boolean isShared();
+
   /** Returns the table at a key, or null if the key does not exist. */
   @Nullable TableValue lookUp(Request request, int key, boolean toChange);
 
@@ -41,6 +49,16 @@ sealed interface Workspace permits StoredTables, PrivateTables {
 
   /** Returns the views of the selected database, sorted by name. */
   List<View> views(Request request);
+
+  /** Fails if views cannot be changed here. */
+  void checkViewChange(Request request);
+
+  /** Stores a view, or drops the one with the name if {@code view} is null, and replies. */
+  void setView(
+      Request request, RespWriter out, String name, @Nullable View view, IfExists ifExists);
+
+  /** Whether there is a table with a name, or null if only the keyspace can tell. */
+  @Nullable Boolean hasTable(String name);
 
   /** Applies a change to the table that {@link #lookUp} returns, unless it violates a key. */
   void apply(Request request, int key, TableValue table, RowChange change);

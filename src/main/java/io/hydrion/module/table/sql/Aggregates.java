@@ -16,10 +16,12 @@ import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.SortKey;
 import java.math.BigDecimal;
 import java.util.List;
+import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.sql.SqlAggFunction;
 import org.apache.calcite.sql.SqlFunctionCategory;
 import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlOperator;
+import org.apache.calcite.sql.SqlOperatorBinding;
 import org.apache.calcite.sql.type.OperandTypes;
 import org.apache.calcite.sql.type.ReturnTypes;
 import org.apache.calcite.sql.type.SqlOperandTypeChecker;
@@ -84,8 +86,8 @@ final class Aggregates {
           new Own("COUNTIF", Kind.SUM, ReturnTypes.BIGINT, OperandTypes.BOOLEAN),
           statistic("AVG" + OF_FRAME, Kind.AVG),
           new Own("SUM" + OF_FRAME, Kind.SUM, ReturnTypes.AGG_SUM, OperandTypes.NUMERIC),
-          new Own("MIN" + OF_FRAME, Kind.MIN, ReturnTypes.ARG0, OperandTypes.ANY),
-          new Own("MAX" + OF_FRAME, Kind.MAX, ReturnTypes.ARG0, OperandTypes.ANY),
+          new Own("MIN" + OF_FRAME, Kind.MIN, Aggregates::extremeType, OperandTypes.ANY),
+          new Own("MAX" + OF_FRAME, Kind.MAX, Aggregates::extremeType, OperandTypes.ANY),
           new Own("BOOL_AND" + OF_FRAME, Kind.MIN, ReturnTypes.ARG0, OperandTypes.BOOLEAN),
           new Own("BOOL_OR" + OF_FRAME, Kind.MAX, ReturnTypes.ARG0, OperandTypes.BOOLEAN),
           continuous("QUANTILE_CONT"),
@@ -97,6 +99,11 @@ final class Aggregates {
           new Own("LISTAGG", Kind.STRING_AGG, ReturnTypes.VARCHAR, ANY_AND_SEPARATOR));
 
   private Aggregates() {}
+
+  private static RelDataType extremeType(SqlOperatorBinding call) {
+    return SqlCharType.ofCall(
+        (SqlTypes) call.getTypeFactory(), call.getOperator(), call.getOperandType(0));
+  }
 
   /**
    * An aggregate function of our own, declared so that Calcite neither expands nor simplifies it.

@@ -8,6 +8,7 @@ import org.apache.calcite.sql.SqlBasicCall;
 import org.apache.calcite.sql.SqlCall;
 import org.apache.calcite.sql.SqlCharStringLiteral;
 import org.apache.calcite.sql.SqlDynamicParam;
+import org.apache.calcite.sql.SqlIdentifier;
 import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlLiteral;
 import org.apache.calcite.sql.SqlNode;
@@ -15,6 +16,7 @@ import org.apache.calcite.sql.SqlNodeList;
 import org.apache.calcite.sql.fun.SqlCase;
 import org.apache.calcite.sql.type.SqlTypeUtil;
 import org.apache.calcite.sql.validate.SqlValidatorScope;
+import org.jspecify.annotations.Nullable;
 
 /** Adapts the literals and texts beside a CHAR(n) while a statement is validated. */
 final class CharOperands {
@@ -34,6 +36,33 @@ final class CharOperands {
         call.setOperand(0, trim(validator, scope, call.operand(0), call.operand(i)));
       }
     }
+  }
+
+  /** Gives the constants after IN the left side's kind of text if there are several. */
+  static void unifyConstants(
+      Validator validator, SqlValidatorScope scope, SqlNode left, SqlNodeList list) {
+    if (!SqlTypeUtil.isCharacter(validator.deriveType(scope, left))
+        || left instanceof SqlLiteral
+        || list.stream().filter(CharOperands::isConstant).count() < 2) {
+      return;
+    }
+    String cast = castTo(validator, scope, left);
+    for (int i = 0; i < list.size(); i++) {
+      SqlNode value = list.get(i);
+      if (value instanceof SqlCall
+          && isConstant(value)
+          && SqlTypeUtil.isCharacter(validator.deriveType(scope, value))
+          && !cast.equals(castTo(validator, scope, value))) {
+        list.set(i, ScalarFunctions.createCall(cast, value.getParserPosition(), List.of(value)));
+        validator.deriveType(scope, list.get(i));
+      }
+    }
+  }
+
+  private static boolean isConstant(@Nullable SqlNode node) {
+    return node instanceof SqlCall call
+        ? call.getOperandList().stream().allMatch(CharOperands::isConstant)
+        : !(node instanceof SqlIdentifier || node instanceof SqlNodeList);
   }
 
   private static SqlNode trim(
@@ -70,8 +99,8 @@ final class CharOperands {
   }
 
   /**
-   * Lets the right value of a CASE decide between CHAR and TEXT, by giving its type to the first.
-   * PostgreSQL passes over parameters, and begins with ELSE unless the CASE was a COALESCE.
+   * Lets the right value of a CASE decide between CHAR, VARCHAR and TEXT, by giving its type to the
+   * first. PostgreSQL passes over parameters, and begins with ELSE unless the CASE was a COALESCE.
    */
   static void chooseType(Validator validator, SqlValidatorScope scope, SqlCase choice) {
     SqlNodeList branches = choice.getThenOperands();
@@ -79,30 +108,35 @@ final class CharOperands {
     values.add(
         branches.getFirst().getKind() == SqlKind.CAST_NOT_NULL ? values.size() : 0,
         Objects.requireNonNull(choice.getElseOperand()));
-    if (values.stream().noneMatch(value -> isChar(validator, scope, value))) {
+    if (values.stream().allMatch(value -> castTo(validator, scope, value).equals("$TEXT"))) {
       return;
     }
-    boolean isChar =
+    String cast =
         values.stream()
             .filter(
                 value ->
                     !(bare(value) instanceof SqlLiteral || bare(value) instanceof SqlDynamicParam))
             .findFirst()
-            .map(value -> isChar(validator, scope, value))
-            .orElse(true);
+            .map(value -> castTo(validator, scope, value))
+            .orElse("$BPCHAR");
     for (int i = 0; i < branches.size(); i++) {
       SqlNode value = branches.get(i);
       if (!(bare(value) instanceof SqlLiteral)) {
-        if (isChar != isChar(validator, scope, value)
+        if (!cast.equals(castTo(validator, scope, value))
             && SqlTypeUtil.isCharacter(validator.deriveType(scope, value))) {
           branches.set(
-              i,
-              ScalarFunctions.createCall(
-                  isChar ? "$BPCHAR" : "$TEXT", value.getParserPosition(), List.of(value)));
+              i, ScalarFunctions.createCall(cast, value.getParserPosition(), List.of(value)));
         }
         return;
       }
     }
+  }
+
+  /** Returns the name of the function that casts another text to the kind of a value. */
+  private static String castTo(Validator validator, SqlValidatorScope scope, SqlNode value) {
+    return isChar(validator, scope, value)
+        ? "$BPCHAR"
+        : validator.deriveType(scope, value) instanceof SqlVarcharType ? "$VARCHAR" : "$TEXT";
   }
 
   private static SqlNode bare(SqlNode value) {

@@ -17,7 +17,9 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.regex.Pattern;
+import org.apache.calcite.rel.RelNode;
 import org.apache.calcite.rel.type.RelDataType;
+import org.apache.calcite.rex.RexBuilder;
 import org.apache.calcite.rex.RexCall;
 import org.apache.calcite.rex.RexDynamicParam;
 import org.apache.calcite.rex.RexNode;
@@ -73,12 +75,41 @@ final class CharValues {
 
   /**
    * Returns the operands of a call. Those of a comparison lose the casts to their common type,
-   * which would trim a TEXT beside a CHAR.
+   * which would trim a TEXT beside a CHAR, or hide a VARCHAR.
    */
   static List<RexNode> operands(RexCall call) {
     return call.isA(SqlKind.BINARY_COMPARISON)
         ? call.getOperands().stream().map(CharValues::withoutCast).toList()
         : call.getOperands();
+  }
+
+  /** Whether an expression is a comparison with casts that {@link #operands} drops. */
+  static boolean hasDroppedCasts(RexNode node) {
+    return node instanceof RexCall call && !operands(call).equals(call.getOperands());
+  }
+
+  /** Whether a comparison takes a value for a CHAR, because the other operand is one. */
+  static boolean becomesChar(RexNode value, RexNode other) {
+    return other.getType() instanceof SqlCharType
+        && (value.getType() instanceof SqlVarcharType
+            || (RexUtil.removeCast(value) instanceof RexDynamicParam parameter
+                && parameter.getIndex() >= 0));
+  }
+
+  /** Trims the columns of a subquery that IN or ANY takes for CHARs, before they are grouped. */
+  static RelNode comparedWith(List<RexNode> left, RelNode rows) {
+    RexBuilder builder = rows.getCluster().getRexBuilder();
+    List<RexNode> columns = new ArrayList<>(Algebra.columns(rows));
+    for (int i = 0; i < left.size(); i++) {
+      RexNode column = columns.get(i);
+      if (becomesChar(column, left.get(i))) {
+        RelDataType trimmed =
+            ((SqlTypes) builder.getTypeFactory())
+                .ofText(new CharType(0), column.getType().isNullable());
+        columns.set(i, Algebra.typed(builder, column, trimmed));
+      }
+    }
+    return columns.equals(Algebra.columns(rows)) ? rows : Algebra.project(rows, columns);
   }
 
   private static RexNode withoutCast(RexNode node) {
@@ -87,7 +118,7 @@ final class CharValues {
     }
     RexNode value = cast.getOperands().getFirst();
     boolean hasChar =
-        value.getType() instanceof SqlCharType || cast.getType() instanceof SqlCharType;
+        SqlCharType.declared(value.getType()) != null || cast.getType() instanceof SqlCharType;
     return hasChar
             && SqlTypeUtil.isCharacter(value.getType())
             && SqlTypeUtil.isCharacter(cast.getType())
@@ -104,10 +135,8 @@ final class CharValues {
     List<Expression> converted = new ArrayList<>();
     for (int i = 0; i < a.size(); i++) {
       RexNode operand = operands.get(i);
-      // A compared parameter becomes a CHAR, as a literal has.
       CharType wanted =
-          call.isA(SqlKind.BINARY_COMPARISON)
-                  && RexUtil.removeCast(operand) instanceof RexDynamicParam
+          call.isA(SqlKind.BINARY_COMPARISON) && becomesChar(operand, operands.get(1 - i))
               ? new CharType(0)
               : seesPadding(call, i) ? CharType.RAGGED : SqlCharType.of(call.getType());
       converted.add(convert(a.get(i), operand.getType(), wanted));
@@ -136,10 +165,21 @@ final class CharValues {
         : text;
   }
 
-  /** Trims the elements of an array that a CHAR is looked up in, unless they are declared TEXT. */
-  static Expression inArray(Expression test, Expression elementType) {
-    return test instanceof Expression.In in && !elementType.equals(Expressions.literal("TEXT"))
-        ? Expressions.in(in.value(), in.list().stream().map(e -> (Literal) trim(e)).toList())
+  /**
+   * Trims what a lookup in an array takes for CHARs: the elements beside a CHAR unless they are
+   * declared TEXT, and a VARCHAR beside elements that are declared CHAR.
+   */
+  static Expression inArray(Expression test, RelDataType valueType, Expression elementType) {
+    boolean hasChars =
+        elementType instanceof Literal name
+            && name.value() instanceof byte[] text
+            && Bytes.string(text).matches("BPCHAR|CHAR(ACTER)?");
+    boolean isChar =
+        valueType instanceof SqlCharType && !elementType.equals(Expressions.literal("TEXT"));
+    return test instanceof Expression.In in && (hasChars || isChar)
+        ? Expressions.in(
+            valueType instanceof SqlVarcharType ? trim(in.value()) : in.value(),
+            in.list().stream().map(e -> (Literal) trim(e)).toList())
         : test;
   }
 

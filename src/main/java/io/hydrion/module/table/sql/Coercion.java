@@ -125,6 +125,9 @@ final class Coercion extends TypeCoercionImpl {
   @Override
   public boolean inOperationCoercion(SqlCallBinding call) {
     if (call.operand(1) instanceof SqlNodeList list) {
+      if (!isArray(list)) {
+        CharOperands.unifyConstants((Validator) validator, call.getScope(), call.operand(0), list);
+      }
       List<SqlNode> values = list.stream().filter(v -> !(v instanceof SqlIdentifier)).toList();
       List<RelDataType> types = new ArrayList<>(List.of(call.getOperandType(0)));
       values.stream()

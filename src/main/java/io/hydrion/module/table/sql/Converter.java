@@ -165,11 +165,16 @@ final class Converter extends SqlToRelConverter {
     }
   }
 
-  /** Keeps Calcite from moving parts of a condition into the inputs, if there are subqueries. */
+  /**
+   * Keeps Calcite from moving parts of a condition into the inputs, if it has subqueries or
+   * compares a CHAR with another kind of text.
+   */
   @Override
   protected RelNode createJoin(
       Blackboard board, RelNode left, RelNode right, RexNode on, JoinRelType type) {
-    return right instanceof Lateral || Subquery.isIn(on)
+    return right instanceof Lateral
+            || Subquery.isIn(on)
+            || Algebra.contains(on, CharValues::hasDroppedCasts)
         ? Algebra.join(left, right, type, List.of(on))
         : super.createJoin(board, left, right, on, type);
   }
@@ -302,8 +307,8 @@ final class Converter extends SqlToRelConverter {
     RelNode rows = convertQueryRecursive(query, false, null).project();
     rows = Subqueries.remove(random.rewrite(rows, outerReferences() > referencesBefore));
     enclosing.pop();
-    return Subquery.call(
-        use, left.stream().map(board::convertExpression).toList(), rows, clause.values);
+    List<RexNode> values = left.stream().map(board::convertExpression).toList();
+    return Subquery.call(use, values, CharValues.comparedWith(values, rows), clause.values);
   }
 
   /** The clause of a query in which a subquery stands. */

@@ -136,7 +136,7 @@ final class Decorrelator {
       case Filter filter -> {
         Unnested input = unpadded(filter.getInput());
         List<RexNode> all = concat(input.conditions, terms(filter.getCondition(), input.columns));
-        yield new Unnested(input.rows, input.columns, all, input.domainAt, false);
+        yield new Unnested(input.rows, input.columns, guarded(all), input.domainAt, false);
       }
       case Join join when join.getJoinType() == JoinRelType.INNER -> innerJoin(join);
       case Join join -> endingInDomain(outerJoin(join));
@@ -152,6 +152,40 @@ final class Decorrelator {
       case TableFunctionScan unused -> throw Scalars.unsupported("a series of an outer column");
       default -> throw Scalars.unsupported(node.getRelTypeName());
     };
+  }
+
+  /**
+   * Keeps a term that may fail from being computed for rows that belong to no outer row. The result
+   * refers to the outer row, so it cannot be moved below the join with it.
+   */
+  private List<RexNode> guarded(List<RexNode> terms) {
+    List<RexNode> guards = terms.stream().filter(t -> isCorrelated(t) && !oftenFails(t)).toList();
+    if (guards.isEmpty()) {
+      return terms;
+    }
+    RexNode matches = RexUtil.composeConjunction(builder, guards);
+    return terms.stream()
+        .map(
+            term ->
+                isCorrelated(term) || !oftenFails(term)
+                    ? term
+                    : builder.makeCall(
+                        SqlStdOperatorTable.CASE, matches, term, builder.makeLiteral(false)))
+        .toList();
+  }
+
+  /** Whether an expression divides by a column, or casts a column's text. */
+  private static boolean oftenFails(RexNode expression) {
+    return Algebra.contains(
+        expression,
+        part ->
+            part instanceof RexCall call
+                && !call.getOperands().isEmpty()
+                && RexUtil.containsInputRef(call.getOperands().getLast())
+                && (call.getOperator().equals(Operators.CAST)
+                    ? SqlTypeUtil.isCharacter(call.getOperands().getLast().getType())
+                    : call.getOperator().equals(Operators.DIVIDE)
+                        || call.getOperator().equals(Operators.REMAINDER)));
   }
 
   private Unnested unpadded(RelNode node) {
@@ -332,12 +366,13 @@ final class Decorrelator {
         return endingInDomain(withDomain(relation));
       }
       RexCall equality = (RexCall) term;
-      RexNode key = equality.getOperands().get(side);
+      List<RexNode> operands = CharValues.operands(equality);
+      RexNode key = operands.get(side);
       conditions.add(
           builder.makeCall(
               equality.getOperator(),
               builder.makeInputRef(key.getType(), columns.size()),
-              equality.getOperands().get(1 - side)));
+              operands.get(1 - side)));
       columns.add(key);
     }
     RelNode rows = project(filter(relation.rows, local), columns);
@@ -349,15 +384,19 @@ final class Decorrelator {
     if (!term.isA(Set.of(SqlKind.EQUALS, SqlKind.IS_NOT_DISTINCT_FROM))) {
       return -1;
     }
-    List<RexNode> operands = ((RexCall) term).getOperands();
+    List<RexNode> operands = CharValues.operands((RexCall) term);
     int side = isCorrelated(operands.getFirst()) ? 1 : 0;
     RexNode key = operands.get(side);
     RexNode value = operands.get(1 - side);
-    // A comparison that rounds the key could match several of its values.
+    // A comparison that rounds or trims the key could match several of its values.
     boolean isExact =
         key.getType().getSqlTypeName() == value.getType().getSqlTypeName()
             || (SqlTypeUtil.isIntType(key.getType()) && SqlTypeUtil.isIntType(value.getType()));
-    return isExact && !isCorrelated(key) && cannotFail(value) && !RexUtil.containsInputRef(value)
+    return isExact
+            && !CharValues.becomesChar(key, value)
+            && !isCorrelated(key)
+            && cannotFail(value)
+            && !RexUtil.containsInputRef(value)
         ? side
         : -1;
   }

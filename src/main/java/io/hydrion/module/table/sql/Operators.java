@@ -324,10 +324,14 @@ final class Operators implements SqlOperatorTable {
     return new SqlLeadLagAggFunction(kind) {
       @Override
       public RelDataType inferReturnType(SqlOperatorBinding call) {
-        CharType own = SqlCharType.of(call.getOperandType(0));
+        CharType own = SqlCharType.declared(call.getOperandType(0));
         if (own != null) {
           return ((SqlTypes) call.getTypeFactory())
-              .ofText(call.getOperandCount() < 3 ? own : CharType.RAGGED, true);
+              .ofText(
+                  call.getOperandCount() < 3 || own.equals(CharType.VARYING)
+                      ? own
+                      : CharType.RAGGED,
+                  true);
         }
         return call.getTypeFactory().createTypeWithNullability(super.inferReturnType(call), true);
       }

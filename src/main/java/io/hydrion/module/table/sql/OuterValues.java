@@ -23,6 +23,9 @@ record OuterValues(List<Integer> parameters, List<RexNode> arguments) {
   private static final SqlOperator SCALE =
       SqlBasicFunction.create("$SCALE", ReturnTypes.BIGINT_NULLABLE, OperandTypes.NUMERIC);
 
+  private static final SqlOperator IS_MINUS_ZERO =
+      SqlBasicFunction.create("$IS_MINUS_ZERO", ReturnTypes.BOOLEAN_NULLABLE, OperandTypes.NUMERIC);
+
   OuterValues() {
     this(new ArrayList<>(), new ArrayList<>());
   }
@@ -37,8 +40,8 @@ record OuterValues(List<Integer> parameters, List<RexNode> arguments) {
   }
 
   /**
-   * Returns a copy that also has the scale of each NUMERIC. A subquery may have different results
-   * for 1.5 and 1.50, although they are equal.
+   * Returns a copy that also has the scale of each NUMERIC, and the sign of each float's zero. A
+   * subquery may have different results for 1.5 and 1.50, or 0 and -0, although they are equal.
    */
   OuterValues withScales(RelOptCluster cluster) {
     OuterValues all = copy();
@@ -46,6 +49,8 @@ record OuterValues(List<Integer> parameters, List<RexNode> arguments) {
       if (SqlTypeUtil.isDecimal(argument.getType())
           && SqlTypes.of(argument.getType()).equals(Type.NUMERIC)) {
         all.parameter(cluster.getRexBuilder().makeCall(SCALE, argument), cluster);
+      } else if (SqlTypeUtil.isApproximateNumeric(argument.getType())) {
+        all.parameter(cluster.getRexBuilder().makeCall(IS_MINUS_ZERO, argument), cluster);
       }
     }
     return all;

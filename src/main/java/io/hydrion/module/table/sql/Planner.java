@@ -227,7 +227,7 @@ final class Planner {
       for (Column column : columns) {
         row.add(
             column.name(),
-            column.isTrimmed()
+            column.charType() != null
                 ? types.ofText(column.charType(), column.nullable())
                 : types.of(column.type(), column.nullable()));
       }
@@ -663,6 +663,10 @@ final class Planner {
           charTypes.put(i, charType);
         } else if (charType != null) {
           columns.set(i, CharValues.asText(column, type));
+        } else if (type instanceof SqlVarcharType
+            && parameters.definesColumns()
+            && parameters.dialect() == null) {
+          charTypes.put(i, CharType.VARYING);
         } else if (column.type().equals(Type.I64) && declared == SqlTypeName.INTEGER) {
           // The engine computes all integers in 64 bits, but clients tell the two types apart.
           columns.set(i, Expressions.cast(column, Type.I32));

@@ -28,6 +28,7 @@ import org.apache.calcite.sql.SqlNumericLiteral;
 import org.apache.calcite.sql.SqlOrderBy;
 import org.apache.calcite.sql.SqlTypeNameSpec;
 import org.apache.calcite.sql.SqlUnknownLiteral;
+import org.apache.calcite.sql.SqlUserDefinedTypeNameSpec;
 import org.apache.calcite.sql.SqlUtil;
 import org.apache.calcite.sql.fun.SqlCase;
 import org.apache.calcite.sql.fun.SqlStdOperatorTable;
@@ -238,24 +239,32 @@ final class Rewrites {
           "$CHAR",
           position,
           List.of(
-              Operators.cast(value, Type.TEXT, position),
+              toText(value, position),
               SqlLiteral.createExactNumeric(Integer.toString(length), position)));
     } else if (name.getTypeName().toString().equalsIgnoreCase("BPCHAR")) {
       return ScalarFunctions.createCall("$BPCHAR", position, List.of(value));
     }
     SqlCall cast = SqlStdOperatorTable.CAST.createCall(position, value, type);
     if (name instanceof SqlBasicTypeNameSpec text
-        && text.getTypeName().getSimple().equals("VARCHAR")
-        && text.getPrecision() != RelDataType.PRECISION_NOT_SPECIFIED) {
+        && text.getTypeName().getSimple().equals("VARCHAR")) {
       SupportedSyntax.checkCast(cast);
-      return ScalarFunctions.createCall(
-          "LEFT",
-          position,
-          List.of(
-              Operators.cast(value, Type.TEXT, position),
-              SqlLiteral.createExactNumeric(Integer.toString(text.getPrecision()), position)));
+      SqlNode kept = toText(value, position);
+      if (text.getPrecision() != RelDataType.PRECISION_NOT_SPECIFIED) {
+        SqlNode length =
+            SqlLiteral.createExactNumeric(Integer.toString(text.getPrecision()), position);
+        kept = ScalarFunctions.createCall("LEFT", position, List.of(kept, length));
+      }
+      return ScalarFunctions.createCall("$VARCHAR", position, List.of(kept));
     }
     return cast;
+  }
+
+  /** Creates a cast to TEXT as it is written, which {@link #cast} does not take for a VARCHAR. */
+  private static SqlNode toText(SqlNode value, SqlParserPos position) {
+    return SqlStdOperatorTable.CAST.createCall(
+        position,
+        value,
+        new SqlDataTypeSpec(new SqlUserDefinedTypeNameSpec("TEXT", position), position));
   }
 
   private static SqlNode extract(String unit, SqlNode from, SqlParserPos position) {

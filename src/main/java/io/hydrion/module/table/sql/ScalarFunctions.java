@@ -239,12 +239,18 @@ final class ScalarFunctions {
         part("$ROW_KEY", OperandTypes.ONE_OR_MORE).withReturnTypeInference(ReturnTypes.VARCHAR),
         (a, settings) -> TextFormats.rowKey(a));
     add("$TEXT", List::getFirst, ReturnTypes.VARCHAR, 1, VARCHAR);
-    // CharValues converts the arguments of these three.
+    // CharValues converts the arguments of these four.
     add("$PADDED", List::getFirst, ReturnTypes.VARCHAR, 1, VARCHAR);
     add(
         "$BPCHAR",
         List::getFirst,
         call -> ((SqlTypes) call.getTypeFactory()).ofText(CharType.RAGGED, false),
+        1,
+        VARCHAR);
+    add(
+        "$VARCHAR",
+        List::getFirst,
+        call -> ((SqlTypes) call.getTypeFactory()).ofText(CharType.VARYING, false),
         1,
         VARCHAR);
     add(

@@ -15,6 +15,7 @@ import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.FixedPoint;
 import io.hydrion.module.table.expression.Function;
 import io.hydrion.module.table.expression.Rewriter;
+import io.hydrion.module.table.expression.RowFunction;
 import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.module.table.sql.text.Dialect;
 import io.hydrion.module.table.sql.text.Parameters;
@@ -67,6 +68,13 @@ final class Scalars {
   private static final int EXPANDED_BYTES_MAX = 8 << 20;
 
   private static final long ELEMENT_BYTES = 64;
+
+  private static final RowFunction IS_MINUS_ZERO =
+      new RowFunction(
+          "IS_MINUS_ZERO",
+          Type.BOOL,
+          List.of(Type.F64),
+          a -> Double.compare(a.number(0), -0.0) == 0);
 
   private final RexBuilder builder;
   private final Parameters parameters;
@@ -341,8 +349,7 @@ final class Scalars {
       Expression result = function.of(a, settings);
       expand(result instanceof Expression.In array ? ELEMENT_BYTES * array.list().size() : 0);
       return name.equals("$IN_ARRAY")
-              && call.getOperands().getFirst().getType() instanceof SqlCharType
-          ? CharValues.inArray(result, a.getLast())
+          ? CharValues.inArray(result, call.getOperands().getFirst().getType(), a.getLast())
           : result;
     }
     return switch (name) {
@@ -351,6 +358,7 @@ final class Scalars {
       // In an earlier dialect, what Calcite takes for a NUMERIC may be a double.
       case "$SCALE" ->
           a.getFirst().type().isExact() ? FixedPoint.SCALE.call(a) : Expressions.literal(0);
+      case "$IS_MINUS_ZERO" -> IS_MINUS_ZERO.call(a);
       case "$SINGLE" ->
           Expressions.choose(
               List.of(new Branch(Expressions.call(Function.SINGLE_ROW, a.get(1)), a.get(0))), null);

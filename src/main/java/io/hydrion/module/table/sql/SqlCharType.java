@@ -22,9 +22,9 @@ import org.jspecify.annotations.Nullable;
  * without padding or truncating anything. Calcite's own CHAR is the type of string literals.
  */
 final class SqlCharType extends BasicSqlType {
-  /** The scalar functions whose result may be a CHAR. */
+  /** The scalar functions whose result may be a CHAR or a VARCHAR. */
   private static final Pattern KEEPS_TYPE =
-      Pattern.compile("CAST.*|COALESCE|GREATEST|LEAST|\\$(CHAR|BPCHAR|SINGLE)");
+      Pattern.compile("CAST.*|COALESCE|GREATEST|LEAST|\\$(CHAR|BPCHAR|VARCHAR|SINGLE)");
 
   private final CharType charType;
 
@@ -38,26 +38,35 @@ final class SqlCharType extends BasicSqlType {
     return type instanceof SqlCharType own ? own.charType : null;
   }
 
+  /** Like {@link #of}, but also knows a VARCHAR. */
+  static @Nullable CharType declared(RelDataType type) {
+    return type instanceof SqlVarcharType ? CharType.VARYING : of(type);
+  }
+
   static boolean isRagged(RelDataType type) {
     return CharType.RAGGED.equals(of(type));
   }
 
   /** Corrects the type of a call such as UPPER, to which Calcite gives that of its argument. */
   static RelDataType ofCall(SqlTypes types, SqlOperator operator, RelDataType derived) {
-    return derived instanceof SqlCharType
-            && (operator instanceof SqlFunction || operator.getKind() == SqlKind.OTHER)
-            && !operator.isAggregator()
-            && !KEEPS_TYPE.matcher(operator.getName()).matches()
-        ? types.ofText(null, derived.isNullable())
-        : derived;
+    if (declared(derived) == null) {
+      return derived;
+    }
+    boolean isText =
+        operator.isAggregator()
+            // PostgreSQL has these for a CHAR, but not for a VARCHAR.
+            ? derived instanceof SqlVarcharType && operator.getName().matches("(MIN|MAX)\\b.*")
+            : (operator instanceof SqlFunction || operator.getKind() == SqlKind.OTHER)
+                && !KEEPS_TYPE.matcher(operator.getName()).matches();
+    return isText ? types.ofText(null, derived.isNullable()) : derived;
   }
 
   /**
-   * Returns the common type of texts among which is a CHAR, and otherwise null. As in PostgreSQL,
-   * the first that is not a literal decides between CHAR and TEXT.
+   * Returns the common type of texts among which is a CHAR or a VARCHAR, and otherwise null. As in
+   * PostgreSQL, the first that is not a literal decides between CHAR, VARCHAR and TEXT.
    */
   static @Nullable RelDataType common(SqlTypes types, List<RelDataType> all) {
-    if (all.stream().noneMatch(SqlCharType.class::isInstance)) {
+    if (all.stream().allMatch(type -> declared(type) == null)) {
       return null;
     }
     List<RelDataType> known = all.stream().filter(type -> !SqlTypeUtil.isNull(type)).toList();
@@ -65,13 +74,15 @@ final class SqlCharType extends BasicSqlType {
       return null;
     }
     CharType first =
-        of(
+        declared(
             known.stream()
                 .filter(type -> type.getSqlTypeName() != SqlTypeName.CHAR)
                 .findFirst()
                 .orElseThrow());
     return types.ofText(
-        first == null || known.stream().allMatch(type -> Objects.equals(of(type), first))
+        first == null
+                || first.equals(CharType.VARYING)
+                || known.stream().allMatch(type -> Objects.equals(of(type), first))
             ? first
             : CharType.RAGGED,
         all.stream().anyMatch(RelDataType::isNullable));

@@ -229,17 +229,20 @@ final class SqlTypes extends SqlTypeFactoryImpl {
     return createTypeWithNullability(sql, nullable);
   }
 
-  /** Returns the type of a CHAR, or of a TEXT if {@code type} is null. */
+  /** Returns the type of a CHAR or a VARCHAR, or of a TEXT if {@code type} is null. */
   RelDataType ofText(@Nullable CharType type, boolean nullable) {
     return type == null
         ? of(Type.TEXT, nullable)
-        : canonize(new SqlCharType(typeSystem, type, nullable));
+        : canonize(
+            type.equals(CharType.VARYING)
+                ? new SqlVarcharType(typeSystem, nullable)
+                : new SqlCharType(typeSystem, type, nullable));
   }
 
   @Override
   public RelDataType createTypeWithCharsetAndCollation(
       RelDataType type, Charset charset, SqlCollation collation) {
-    return type instanceof SqlCharType
+    return SqlCharType.declared(type) != null
         ? type
         : super.createTypeWithCharsetAndCollation(type, charset, collation);
   }

@@ -4,14 +4,12 @@ import static java.util.stream.Collectors.joining;
 
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
-import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
-import java.util.Collections;
+import io.hydrion.util.text.Spelling;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.IntStream;
 import org.apache.calcite.sql.parser.SqlParserPos;
 import org.apache.calcite.sql.parser.babel.SqlBabelParserImpl;
 import org.apache.calcite.sql.parser.babel.Token;
@@ -58,7 +56,9 @@ final class SyntaxErrors {
     // With its lookahead, it may also stop one token early.
     for (Token word : tokens.subList(Math.max(0, index - 1), Math.min(index + 2, tokens.size()))) {
       for (String keyword : KEYWORDS) {
-        if (resembles(word, keyword) && parses.test(replace(tokens, word, keyword))) {
+        if (word.kind == SqlBabelParserImpl.IDENTIFIER
+            && Spelling.resembles(word.image, keyword)
+            && parses.test(replace(tokens, word, keyword))) {
           return at(word, ": did you mean " + keyword + "?");
         }
       }
@@ -78,20 +78,6 @@ final class SyntaxErrors {
 
   private static boolean isEnd(Token token) {
     return token.kind == SqlBabelParserImpl.EOF || token.kind == SqlBabelParserImpl.SEMICOLON;
-  }
-
-  /** Whether a name differs from a keyword by one missing, extra, wrong or misplaced letter. */
-  private static boolean resembles(Token word, String keyword) {
-    return word.kind == SqlBabelParserImpl.IDENTIFIER
-        && word.image.length() <= keyword.length() + 1
-        && !Collections.disjoint(shortened(Bytes.upper(word.image)), shortened(keyword));
-  }
-
-  /** Returns the word without each of its letters in turn, and the whole word. */
-  private static List<String> shortened(String word) {
-    return IntStream.rangeClosed(0, word.length())
-        .mapToObj(i -> new StringBuilder(word).delete(i, i + 1).toString())
-        .toList();
   }
 
   private static String replace(List<Token> tokens, Token word, String keyword) {

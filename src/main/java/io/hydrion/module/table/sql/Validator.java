@@ -109,7 +109,7 @@ final class Validator extends SqlValidatorImpl {
     RelDataType type = super.deriveType(scope, node);
     if (node instanceof SqlBasicCall call) {
       CharOperands.trimLiterals(this, scope, call);
-      if (type instanceof SqlCharType) {
+      if (SqlCharType.declared(type) != null) {
         type = SqlCharType.ofCall(types, call.getOperator(), type);
         setValidatedNodeType(call, type);
       }
@@ -161,7 +161,7 @@ final class Validator extends SqlValidatorImpl {
       super.inferUnknownTypes(type, scope, node);
     } else if (!isTyped(node)) {
       super.inferUnknownTypes(
-          type.equals(unknownType) || type instanceof SqlCharType
+          type.equals(unknownType) || SqlCharType.declared(type) != null
               ? typeFactory.createSqlType(SqlTypeName.VARCHAR)
               : type,
           scope,
@@ -262,13 +262,15 @@ final class Validator extends SqlValidatorImpl {
           choice.operandCount() - 1,
           Coercion.asNumber(
               value, SqlTypeUtil.isDecimal(other) ? other : types.of(Type.F64, true)));
-    } else if (own instanceof SqlCharType
-        && other.getSqlTypeName() == SqlTypeName.VARCHAR
-        && !(other instanceof SqlCharType)
-        && !(test.operand(1) instanceof SqlDynamicParam)) {
+    } else if (own instanceof SqlVarcharType
+        || (own instanceof SqlCharType
+            && other.getSqlTypeName() == SqlTypeName.VARCHAR
+            && SqlCharType.declared(other) == null
+            && !(test.operand(1) instanceof SqlDynamicParam))) {
+      String cast = other instanceof SqlCharType ? "$BPCHAR" : "$TEXT";
       choice.setOperand(
           choice.operandCount() - 1,
-          ScalarFunctions.createCall("$TEXT", value.getParserPosition(), List.of(value)));
+          ScalarFunctions.createCall(cast, value.getParserPosition(), List.of(value)));
     }
   }
 

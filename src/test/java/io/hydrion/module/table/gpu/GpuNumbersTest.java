@@ -53,8 +53,9 @@ class GpuNumbersTest extends GpuFixture {
         "SELECT COUNT(*), SUM(u.id) FROM t JOIN t u ON t.d = u.e",
         "SELECT id FROM t WHERE id % 7 = 0",
         "SELECT CAST(n AS REAL) * CAST(id / 7::FLOAT8 AS REAL), CAST(d AS REAL) FROM t WHERE id % 9"
-            + " <> 3",
-        "SELECT SQRT(ABS(d) * id), SQRT(-0e0 * id), POWER(d * id / 3, 2) FROM t WHERE id % 9 <> 3",
+            + " NOT IN (3, 8)",
+        "SELECT SQRT(ABS(d) * id), SQRT(-0e0 * id), POWER(d * id / 3, 2) FROM t WHERE id % 9 NOT IN"
+            + " (3, 8)",
         "SELECT n % 7, n % -7, n % (2 * id - 81), \"any\" % 3, -n, ABS(n), -d, ABS(d) FROM t",
         "SELECT n / 7, n / -7, n / (2 * id - 81), n / NULLIF(id, 0), n * 0.5 % 0.3 FROM t",
         "SELECT id / 0.3, id * 0.1 / 0.1, id * 0.01 / (id + 0.5) + 1, ROUND(d), ROUND(-e) FROM t",
@@ -133,6 +134,15 @@ class GpuNumbersTest extends GpuFixture {
     assertIsOutOfRange(sql("SELECT CAST(d AS REAL) FROM t", extremes()));
     Plan variance = sql("SELECT VAR_POP(d * 1e8) FROM t WHERE d = -1e300", extremes());
     assertThatThrownBy(() -> onGpu(variance)).hasMessageEndingWith("out of range");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"d * 1e-10", "d / 1e10", "CAST(d AS REAL)", "POWER(d, 2)", "d * e * 0.1"})
+  void floatsThatUnderflow_areLeftToTheCpu(String value) {
+    String text = "SELECT " + value + " FROM t WHERE id % 9 <> 3";
+    assertThatThrownBy(() -> onGpu(sql(text, extremes()))).hasMessageEndingWith("out of range");
+    assertThatThrownBy(() -> onCpu(sql(text, extremes()))).hasMessageContaining("too close to 0");
+    assertSameOrder(sql(text + " AND id % 9 < 8 AND id < 72", extremes()));
   }
 
   /** Beyond 2^53, converting the digits and then dividing them would round twice. */

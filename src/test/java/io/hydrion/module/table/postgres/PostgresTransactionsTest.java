@@ -261,6 +261,20 @@ class PostgresTransactionsTest extends PostgresFixture {
   }
 
   @Test
+  void repeatableRead_mayReuseOnlyAKeyThatIsDeletedByNow() throws IOException {
+    run(a, "BEGIN ISOLATION LEVEL REPEATABLE READ;" + BALANCES);
+    run(b, "DELETE FROM account WHERE id = 1;" + add(2, 5));
+    run(a, "INSERT INTO account VALUES (1, 7); SAVEPOINT x");
+    rows(a, "SELECT balance FROM account WHERE id = 1 ORDER BY 1", 7, 100);
+    for (int id = 1; id <= 2; id++) {
+      check(a, "INSERT INTO account VALUES (" + id + ", 8)", "E23505 ZE");
+      run(a, "ROLLBACK TO x");
+    }
+    run(a, "COMMIT");
+    rows(b, BALANCES, 7, 5);
+  }
+
+  @Test
   void serializable_refusesWriteSkew() throws IOException {
     run(a, "BEGIN ISOLATION LEVEL SERIALIZABLE; TABLE log;" + add(1, 1));
     run(b, "BEGIN ISOLATION LEVEL SERIALIZABLE; TABLE account; INSERT INTO log VALUES (1); COMMIT");

@@ -181,4 +181,23 @@ class SavedFilesTest extends CommandTest {
     assertThat(table()).isEqualTo("n,s_1,a_2,b_4,d");
     check(1L, "EXISTS", "more", "other");
   }
+
+  @Test
+  void optionsOfCopy_doNotImplyStrict() {
+    load("a,b_1,x", null);
+    Object reply =
+        run(
+            "TABLE.LOAD",
+            "t",
+            "XX",
+            "FORMAT",
+            "CSV",
+            "HEADER",
+            "DELIMITER",
+            ",",
+            "NULL",
+            "",
+            "a,b\n,\n2,y\n");
+    assertThat(String.valueOf(reply)).startsWith("[1, ").contains("STRICT");
+  }
 }

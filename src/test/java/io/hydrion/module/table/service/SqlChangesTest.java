@@ -1,9 +1,12 @@
 package io.hydrion.module.table.service;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.data.Type;
 import io.hydrion.server.http.HttpServerFixture;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.Integration;
@@ -91,6 +94,31 @@ class SqlChangesTest extends StoreServers {
     sql("t", "INSERT INTO t VALUES (-9223372036854775808, 1.50), (9007199254740993, 1e1)");
     assertThat(sql("t", "SELECT * FROM t WHERE id NOT IN (1, 2) ORDER BY id"))
         .isEqualTo("[[-9223372036854775808, 1.50], [9007199254740993, 10]]");
+  }
+
+  @Test
+  void shortInsert_withLargeDefaults_addsItsRowsOnce() {
+    sql("u", "CREATE TABLE u (n INT, s TEXT DEFAULT '" + "x".repeat(50_000) + "')");
+    assertThat(sql("u", "INSERT INTO u (n) VALUES (1)" + ", (2)".repeat(19))).isEqualTo("20");
+    assertThat(sql("u", "SELECT count(*), sum(length(s)) FROM u")).isEqualTo("[[20, 1000000]]");
+  }
+
+  @Test
+  void longInsert_checksItsParametersAsAShortOneDoes() {
+    for (int rows : new int[] {0, 500}) {
+      String insert = "INSERT INTO t VALUES ($1, 'x')" + ", (7, 'y')".repeat(rows) + ", ($2, 'z')";
+      assertThat(sql("t", insert, "5")).contains("has 2 parameters, not 1");
+      assertThat(sql("t", insert, "5", "6")).isEqualTo("" + (rows + 2));
+    }
+  }
+
+  @Test
+  void newerTableFormat_needsClusterVersion2() {
+    Schema.Builder plain = Schema.builder().column("n", Type.I64);
+    StoredTables.checkFormat(plain.build(), 1);
+    Schema keyed = plain.addKey("k", true, List.of("n")).build();
+    StoredTables.checkFormat(keyed, 2);
+    assertThatThrownBy(() -> StoredTables.checkFormat(keyed, 1)).hasMessageContaining("upgraded");
   }
 
   @Test

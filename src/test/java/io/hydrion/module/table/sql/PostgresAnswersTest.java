@@ -33,6 +33,11 @@ class PostgresAnswersTest extends SqlPortFixture {
     runAll(postgres(), "postgres-char.sql");
   }
 
+  @Test
+  void floats_haveTheSameAnswersOrErrors() throws Exception {
+    runAll(postgres(), "postgres-floats.sql");
+  }
+
   private void runAll(Postgres postgres, String file) throws IOException {
     SoftAssertions softly = new SoftAssertions();
     for (String line : Files.readAllLines(Path.of("src/test/resources/table", file))) {
@@ -47,6 +52,9 @@ class PostgresAnswersTest extends SqlPortFixture {
     if (line.startsWith("SET ")) {
       postgres.set(line.substring("SET ".length()));
     } else if (line.endsWith("-- refused")) {
+      assertThat(postgres.isRefused(line)).as(line).isTrue();
+    } else if (line.endsWith("-- fails")) {
+      assertThat(postgres.compare(line, false)).as(line).isEqualTo(Postgres.Verdict.INVALID);
       assertThat(postgres.isRefused(line)).as(line).isTrue();
     } else if (line.matches("\\(*(SELECT|VALUES|WITH|SHOW) .*")) {
       Postgres.Verdict verdict = postgres.compare(line, line.contains("ORDER BY"));

@@ -3,6 +3,10 @@ package io.hydrion.module.table.sql;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.memory.Budget;
+import io.hydrion.module.table.Column;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.Table;
+import io.hydrion.module.table.TableSnapshot;
 import io.hydrion.module.table.plan.Explain;
 import io.hydrion.module.table.plan.Optimizer;
 import io.hydrion.module.table.plan.Plan;
@@ -51,6 +55,28 @@ class TpchTest {
   void query15_computesItsRevenueOnce() throws IOException {
     Plan plan = Sql.plan(queries().get(14), Tpch.scans(0.001), List.of(), 0, new Budget());
     assertThat(Explain.explain(Optimizer.optimize(plan))).containsOnlyOnce("Scan lineitem");
+  }
+
+  @Test
+  void varcharColumns_getThePlansOfTextColumns() throws IOException {
+    List<Scan> texts = Tpch.scans(0.001);
+    List<Scan> varchars = texts.stream().map(TpchTest::withVarchars).toList();
+    for (String sql : queries()) {
+      assertThat(explain(sql, varchars)).isEqualTo(explain(sql, texts));
+    }
+  }
+
+  private static Scan withVarchars(Scan scan) {
+    Schema.Builder schema = Schema.builder();
+    for (Column column : scan.schema().columns()) {
+      schema.add(column.name(), column.type(), false, false, column.type().isString() ? 200 : 0);
+    }
+    return new Scan(
+        scan.name(), Table.of(new TableSnapshot(schema.build(), scan.table().snapshot().groups())));
+  }
+
+  private static String explain(String sql, List<Scan> scans) {
+    return Explain.explain(Optimizer.optimize(Sql.plan(sql, scans, List.of(), 0, new Budget())));
   }
 
   @ParameterizedTest

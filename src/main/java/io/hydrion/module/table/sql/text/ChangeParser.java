@@ -101,13 +101,25 @@ final class ChangeParser {
           rest.finish();
         };
     SqlChange.RowSource source;
-    if (in.accept("VALUES")) {
-      SqlToken first = in.peek(0);
-      source = new SqlChange.Tuples(() -> new ChangeParser(text, parameters).rows(first, end));
-    } else {
+    if (!in.accept("VALUES")) {
       source =
           columns.isEmpty() && in.accept("DEFAULT", "VALUES") ? new SqlChange.Default() : query();
       end.accept(this);
+    } else if (text.length() <= SqlChange.SHORT_LENGTH_MAX) {
+      List<List<Operand>> all = new ArrayList<>();
+      rows(end).forEachRemaining(all::add);
+      source = new SqlChange.Tuples(all);
+    } else {
+      SqlToken first = in.peek(0);
+      source =
+          new SqlChange.Tuples(
+              () -> {
+                // The first rows use their parameters before the last ones are counted.
+                parameters.checkCount(SqlStatements.parameterCount(text));
+                ChangeParser parser = new ChangeParser(text, parameters);
+                parser.in.seek(first);
+                return parser.rows(end);
+              });
     }
     return new SqlChange.Insert(table, columns, source, onConflict::get);
   }
@@ -136,9 +148,7 @@ final class ChangeParser {
    *
    * @param end parses what follows the last row
    */
-  private Iterator<List<Operand>> rows(SqlToken first, Consumer<ChangeParser> end) {
-    parameters.checkCount(SqlStatements.parameterCount(text));
-    in.seek(first);
+  private Iterator<List<Operand>> rows(Consumer<ChangeParser> end) {
     return new Iterator<>() {
       private boolean hasNext = true;
 

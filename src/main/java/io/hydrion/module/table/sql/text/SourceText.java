@@ -2,6 +2,7 @@ package io.hydrion.module.table.sql.text;
 
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.Doubles;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.TimeSettings;
@@ -133,6 +134,9 @@ public final class SourceText {
     }
     ColumnBuilder value = new ColumnBuilder(type, Budget.NONE);
     ValueText.append(value, text, 0, text.length);
+    if (type.isFloat() && value.view().doubles()[0] == 0) {
+      Doubles.checkZero(text, type);
+    }
     return new Literal(type, value.view().get(0));
   }
 

@@ -11,6 +11,9 @@ import org.jspecify.annotations.Nullable;
 
 /** A statement that changes a table. The queries and expressions in it are still text. */
 public sealed interface SqlChange {
+  /** The length of the longest statement that an event loop parses whole. */
+  int SHORT_LENGTH_MAX = 2048;
+
   /** The name of the table. */
   String table();
 
@@ -43,8 +46,8 @@ public sealed interface SqlChange {
   record Fragment(String text) implements Operand, RowSource {}
 
   /**
-   * The rows of a VALUES clause. They are parsed as they are iterated, which may throw {@link
-   * TableException}.
+   * The rows of a VALUES clause. Those of a long statement are parsed as they are iterated, which
+   * may throw {@link TableException}.
    */
   record Tuples(Iterable<List<Operand>> rows) implements RowSource {}
 
@@ -79,7 +82,22 @@ public sealed interface SqlChange {
       List<String> columns,
       RowSource source,
       Supplier<@Nullable OnConflict> onConflict)
-      implements SqlChange {}
+      implements SqlChange {
+    /** Whether it needs no planner, since it has no query or expression. This reads all rows. */
+    public boolean hasOnlyConstants() {
+      if (source instanceof Tuples tuples) {
+        for (List<Operand> row : tuples.rows) {
+          for (Operand value : row) {
+            if (value instanceof Fragment) {
+              return false;
+            }
+          }
+        }
+      }
+      OnConflict clause = onConflict.get();
+      return !(source instanceof Fragment) && (clause == null || clause.update == null);
+    }
+  }
 
   /**
    * An ON CONFLICT clause. It is about the key with a name or with some columns, or else about all

@@ -16,18 +16,15 @@ import java.util.regex.Pattern;
  * differently.
  */
 public final class SqlLexer {
-  private static final Pattern NUMBER =
-      Pattern.compile("(?:\\d++\\.?+\\d*+|\\.\\d++)(?:[eE][+-]?\\d++)?");
   private static final Pattern DOLLAR_QUOTE = Pattern.compile("\\$[\\p{L}\\w]{0,63}+\\$");
 
   private final String text;
-  private final Matcher number;
+
   private final List<SqlToken> ahead = new ArrayList<>();
   private int at;
 
   public SqlLexer(String text) {
     this.text = text;
-    number = NUMBER.matcher(text);
   }
 
   /** Returns all tokens but END. Refuses a text that is longer than a query may be. */
@@ -146,7 +143,7 @@ public final class SqlLexer {
   }
 
   private Kind skipToken(char first) {
-    char second = at + 1 < text.length() ? text.charAt(at + 1) : ' ';
+    char second = charAt(at + 1);
     boolean hasEscapes = (first == 'E' || first == 'e') && second == '\'';
     if (first == '\'' || first == '"' || hasEscapes) {
       at += hasEscapes ? 2 : 1;
@@ -158,8 +155,8 @@ public final class SqlLexer {
       return Kind.PARAMETER;
     } else if (first == '$' && skipDollarQuoted()) {
       return Kind.STRING;
-    } else if ((isDigit(first) || first == '.') && number.region(at, text.length()).lookingAt()) {
-      at = number.end();
+    } else if (isDigit(first) || (first == '.' && isDigit(second))) {
+      skipNumber();
       return Kind.NUMBER;
     } else if (isInWord(first)) {
       skipWhile(SqlLexer::isInWord);
@@ -167,6 +164,22 @@ public final class SqlLexer {
     }
     at += first == ':' && second == ':' ? 2 : 1;
     return Kind.SYMBOL;
+  }
+
+  /** Returns a character of the text, or a space after its end. */
+  private char charAt(int index) {
+    return index < text.length() ? text.charAt(index) : ' ';
+  }
+
+  private void skipNumber() {
+    skipWhile(SqlLexer::isDigit);
+    at += charAt(at) == '.' ? 1 : 0;
+    skipWhile(SqlLexer::isDigit);
+    int exponent = at + (charAt(at + 1) == '+' || charAt(at + 1) == '-' ? 2 : 1);
+    if ((charAt(at) == 'e' || charAt(at) == 'E') && isDigit(charAt(exponent))) {
+      at = exponent;
+      skipWhile(SqlLexer::isDigit);
+    }
   }
 
   private void skipQuoted(char quote, boolean hasEscapes) {

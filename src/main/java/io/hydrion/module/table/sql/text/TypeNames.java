@@ -1,5 +1,6 @@
 package io.hydrion.module.table.sql.text;
 
+import io.hydrion.module.table.Column;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -84,10 +85,12 @@ public final class TypeNames {
     return ofColumn(read(in));
   }
 
-  /** Returns the n in a VARCHAR(n) from {@link #read}, or 0 for any other type. */
+  /** Returns the length of a VARCHAR from {@link #read}, or 0 for any other type. */
   static int maxLength(String written) {
     Matcher limited = LIMITED.matcher(written);
-    return limited.matches() ? Integer.parseInt(limited.group(1)) : 0;
+    return limited.matches()
+        ? Integer.parseInt(limited.group(1))
+        : written.equals("VARCHAR") ? Column.ANY_LENGTH : 0;
   }
 
   /** Returns the n in a CHAR(n) from {@link #read}, or 0 for any other type. */
