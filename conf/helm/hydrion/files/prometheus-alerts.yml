@@ -95,6 +95,26 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has used nine tenths of its connections"
           description: Look for leaked connections with CLIENT LIST, or raise maxclients.
+      - alert: HydrionPaused
+        expr: increase(redis_pause_seconds_total{job="hydrion", event_name!="cpu-throttling"}[5m]) > 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has kept its clients waiting: {{ $labels.event_name }}"
+          description: INFO.SLOW has the causes, and LATENCY DOCTOR the remedies.
+      - alert: HydrionCpuThrottled
+        expr: rate(redis_pause_seconds_total{job="hydrion", event_name="cpu-throttling"}[5m]) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps using up its CPU quota"
+          description: Raise the CPU limit of its container, or remove it.
+      - alert: HydrionGarbageCollection
+        expr: sum by (instance) (rate(jvm_gc_collection_seconds_sum{job="hydrion"}[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} spends a tenth of its time in garbage collections"
+          description: Compare jvm_memory_used_bytes with jvm_memory_max_bytes, and add memory or CPU.
       - alert: HydrionPrimaryLinkDown
         expr: redis_master_link_up{job="hydrion"} == 0
         for: 5m

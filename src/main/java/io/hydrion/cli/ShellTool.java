@@ -1,6 +1,8 @@
 package io.hydrion.cli;
 
 import io.hydrion.cli.shell.BulkPipe;
+import io.hydrion.cli.shell.KeyScan;
+import io.hydrion.cli.shell.LatencyProbe;
 import io.hydrion.cli.shell.Prompt;
 import io.hydrion.cli.shell.ReplyPrinter;
 import io.hydrion.cli.shell.ReplyPrinter.Style;
@@ -14,9 +16,11 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -61,6 +65,29 @@ public final class ShellTool extends Tool {
       description = "the longest wait for a reply after the input; 0: no limit; default: 30")
   private int pipeTimeoutSeconds = 30;
 
+  @Option(names = "--scan", description = "list the keys, with SCAN")
+  private boolean listsKeys;
+
+  @Option(names = "--bigkeys", description = "find the key with the most elements of each type")
+  private boolean findsBigKeys;
+
+  @Option(names = "--pattern", description = "the keys for --scan and --bigkeys; default: *")
+  private @Nullable String pattern;
+
+  @Option(names = "--count", description = "the COUNT of their SCAN; default: 100")
+  private @Nullable Integer count;
+
+  @Option(
+      names = "--latency",
+      description = "time PING: on a terminal until Ctrl-C, otherwise for a second")
+  private boolean measuresLatency;
+
+  @Option(
+      names = "-i",
+      paramLabel = "SECONDS",
+      description = "the pause after each SCAN, or how long --latency measures")
+  private @Nullable Double intervalSeconds;
+
   @Option(names = "-c", description = "no effect: redirects are always followed")
   private boolean unusedFollowsRedirects;
 
@@ -88,6 +115,19 @@ public final class ShellTool extends Tool {
     if (command.stream().anyMatch(word -> word.contains("\ufffd"))) {
       return "an argument is not UTF-8: pass it with -x, or quoted as \"\\xff\" on standard input";
     }
+    boolean scans = listsKeys || findsBigKeys;
+    if (Stream.of(listsKeys, findsBigKeys, measuresLatency, isPipe || !command.isEmpty())
+            .filter(is -> is)
+            .count()
+        > 1) {
+      return "give only one of --scan, --bigkeys, --latency, --pipe and a command";
+    }
+    if (!scans && (pattern != null || count != null)) {
+      return "--pattern and --count need --scan or --bigkeys";
+    }
+    if (intervalSeconds != null && !((scans || measuresLatency) && intervalSeconds >= 0)) {
+      return "-i needs --scan, --bigkeys or --latency, and must not be negative";
+    }
     if (isPipe && !command.isEmpty()) {
       return "--pipe takes its commands from standard input";
     }
@@ -108,6 +148,12 @@ public final class ShellTool extends Tool {
     try (ShellSession session = server.open(database)) {
       if (isPipe) {
         return new BulkPipe(session.connect(), printer, pipeTimeoutSeconds).run(in) ? 0 : 1;
+      } else if (measuresLatency) {
+        LatencyProbe.run(session.connect(), out, style(isWatched), interval(1));
+        return 0;
+      } else if (listsKeys || findsBigKeys) {
+        scan(session, printer);
+        return 0;
       }
       Shell shell = new Shell(session, printer);
       if (command.isEmpty() && isInteractive) {
@@ -125,6 +171,26 @@ public final class ShellTool extends Tool {
       err.println(OsErrors.textWithFile(e));
       return 1;
     }
+  }
+
+  private void scan(ShellSession session, ReplyPrinter printer) throws IOException {
+    KeyScan scan =
+        new KeyScan(
+            session.connect(),
+            printer,
+            ShellSession.bytes(Objects.requireNonNullElse(pattern, "*")),
+            Objects.requireNonNullElse(count, 100),
+            interval(0));
+    if (listsKeys) {
+      scan.printKeys();
+    } else {
+      scan.printBiggest();
+    }
+  }
+
+  private Duration interval(double defaultSeconds) {
+    return Duration.ofNanos(
+        (long) (1e9 * Objects.requireNonNullElse(intervalSeconds, defaultSeconds)));
   }
 
   private Style style(boolean isWatched) {

@@ -77,13 +77,19 @@ public final class KeyWalk {
    * @param command keys on which the user may not run this command are skipped
    */
   public KeyWalk(Request request, byte[] glob, String command, @Nullable Cluster cluster) {
+    this(request, request.db().index(), glob, command, cluster);
+  }
+
+  /** Creates a walk over another database than the client's. */
+  public KeyWalk(
+      Request request, int database, byte[] glob, String command, @Nullable Cluster cluster) {
     this.cluster = cluster;
     pattern.set(glob, 0, glob.length);
     keyspace = request.keyspace();
-    database = request.db().index();
+    this.database = database;
     clock = request.clock();
-    Authorization.keysOf(request, "scan");
-    permission = Authorization.keysOf(request, command);
+    Authorization.keysOf(request, "scan", database);
+    permission = Authorization.keysOf(request, command, database);
     mark = (SeededHash.of(Bytes.EMPTY, 0, 0, keyspace.seed()) >>> (Long.SIZE - MARK_BITS)) | 1;
   }
 

@@ -45,8 +45,8 @@ public final class Directive<T> {
      */
     ACCEPTED,
     /**
-     * The directive belongs to an unimplemented security feature. Any value but the default fails
-     * startup and is refused by CONFIG SET.
+     * The directive belongs to an unimplemented feature that its user would rely on, such as a
+     * safeguard. Any value but the default fails startup and is refused by CONFIG SET.
      */
     REFUSED
   }
@@ -61,6 +61,7 @@ public final class Directive<T> {
 
   private @Nullable String alias;
   private Mutability mutability = Mutability.MUTABLE;
+  private String refusalReason = "";
   private Support support = Support.SUPPORTED;
   private boolean sensitive;
   private boolean hidden;
@@ -116,6 +117,12 @@ public final class Directive<T> {
   }
 
   Directive<T> refused() {
+    return refused("is a security setting that Hydrion cannot honour");
+  }
+
+  /** Refuses all values but the default, with an error in which the reason follows the name. */
+  Directive<T> refused(String reason) {
+    refusalReason = reason;
     support = Support.REFUSED;
     return this;
   }
@@ -270,7 +277,7 @@ public final class Directive<T> {
    */
   @Nullable String refusal(Object value) {
     return support == Support.REFUSED && !value.equals(defaultValue)
-        ? "'" + name + "' is a security setting that Hydrion cannot honour"
+        ? "'" + name + "' " + refusalReason
         : null;
   }
 

@@ -463,6 +463,8 @@ public final class Directives {
   public static final Directive<Boolean> LATENCY_TRACKING = bool("latency-tracking", "yes");
   public static final Directive<Long> LATENCY_MONITOR_THRESHOLD =
       number("latency-monitor-threshold", 0, LONG_MAX, 0);
+  public static final Directive<Integer> LATENCY_PAUSE_THRESHOLD =
+      integer("latency-pause-threshold", 0, 3_600_000, 100).immutable().hiddenName();
   public static final Directive<List<Double>> LATENCY_TRACKING_INFO_PERCENTILES =
       row(
           "latency-tracking-info-percentiles",

@@ -31,13 +31,16 @@ final class NewerDirectives {
           // Without this file, the server would start with other data.
           textOrNone("preload-file").immutable().refused(),
 
+          // A monitor that orders CLUSTER SLOT-STATS by these metrics would get only errors.
+          words("cluster-slot-stats-enabled", "no")
+              .refused("is not supported: slots have only a key count. INFO.SLOW finds hot keys"),
+
           // Unimplemented features: non-default values cause a warning.
           count("aof-load-corrupt-tail-max-size", 0).accepted(),
           textOrNone("cluster-announce-client-ipv4").accepted(),
           textOrNone("cluster-announce-client-ipv6").accepted(),
           count("cluster-announce-client-port", 0).accepted(),
           count("cluster-announce-client-tls-port", 0).accepted(),
-          words("cluster-slot-stats-enabled", "no").accepted(),
           textOrNone("hash-seed").immutable().sensitiveValue().accepted(),
           bool("key-memory-histograms", "no").accepted(),
           choice("log-timestamp-format", "legacy", "legacy", "iso8601", "milliseconds").accepted(),

@@ -19,6 +19,7 @@ import io.hydrion.command.info.CommandLogCommands;
 import io.hydrion.command.info.DiagnosticCommands;
 import io.hydrion.command.info.HotKeysCommands;
 import io.hydrion.command.info.InfoCommands;
+import io.hydrion.command.info.SlowReportCommand;
 import io.hydrion.command.key.BlessCommands;
 import io.hydrion.command.key.ClusterScanCommand;
 import io.hydrion.command.key.DumpCommands;
@@ -167,7 +168,8 @@ public final class Commands {
             new InfoCommands(engine.sources, engine.history).table(),
             new CommandLogCommands(engine.context.telemetry()).table(),
             new DiagnosticCommands(engine.sources).table(),
-            new HotKeysCommands(engine.context.telemetry()).table(),
+            new HotKeysCommands(engine.context.telemetry(), engine::cluster).table(),
+            new SlowReportCommand(engine.sources).table(),
             new DebugCommands(engine.context, engine.persistence, engine.replication, engine.expiry)
                 .table(),
             engine.modules.commands)

@@ -70,6 +70,7 @@ import io.hydrion.execution.metrics.InstantaneousMetrics;
 import io.hydrion.execution.metrics.Monitors;
 import io.hydrion.execution.metrics.StatsCollector;
 import io.hydrion.execution.metrics.Telemetry;
+import io.hydrion.execution.metrics.UserStats;
 import io.hydrion.execution.pubsub.PubSub;
 import io.hydrion.execution.session.AdmissionControl;
 import io.hydrion.execution.session.BlockedClients;
@@ -331,7 +332,12 @@ public final class Engine implements AutoCloseable {
         new ClientMemory(settings, sessions, budget, clock),
         new Journal(),
         new Telemetry(
-            settings, clock, new StatsCollector(CommandTable.CAPACITY), monitors, hotKeys),
+            settings,
+            clock,
+            new StatsCollector(CommandTable.CAPACITY),
+            monitors,
+            hotKeys,
+            new UserStats(sessions, users)),
         audit,
         new Logins(settings, clock, users, audit),
         new RateLimiter(

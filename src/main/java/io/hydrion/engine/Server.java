@@ -6,6 +6,7 @@ import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.DIR;
 import static io.hydrion.config.Directives.HIDE_USER_DATA_FROM_LOG;
 import static io.hydrion.config.Directives.HTTP_PORT;
+import static io.hydrion.config.Directives.LATENCY_PAUSE_THRESHOLD;
 import static io.hydrion.config.Directives.SAVE;
 import static io.hydrion.config.Directives.TLS_PORT;
 import static io.hydrion.config.Directives.TRANSPORT;
@@ -20,6 +21,7 @@ import io.hydrion.config.RenameCommand;
 import io.hydrion.config.Settings;
 import io.hydrion.config.ShutdownOption;
 import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.metrics.PauseDetector;
 import io.hydrion.memory.NativeMemory;
 import io.hydrion.memory.VirtualMemory;
 import io.hydrion.module.ServerModule;
@@ -85,6 +87,7 @@ public final class Server implements AutoCloseable {
   private final boolean isProcess;
   private final CountDownLatch stopRequested = new CountDownLatch(1);
   private @Nullable ClusterMember member;
+  private volatile @Nullable Thread pauseDetector;
   private volatile @Nullable WarmUp warmUp;
 
   /** The temporary data directory of an embedded server that has no {@code dir}. */
@@ -366,6 +369,11 @@ public final class Server implements AutoCloseable {
       member.refuseStrayData();
     }
     announcement.run();
+    int pauseMillis = settings.get(LATENCY_PAUSE_THRESHOLD);
+    // An embedded server would report its application's pauses, and tests could not rely on it.
+    if (pauseMillis > 0 && (isProcess || settings.isExplicit(LATENCY_PAUSE_THRESHOLD))) {
+      pauseDetector = PauseDetector.start(engine.context.telemetry(), pauseMillis);
+    }
     boolean isDev = Boolean.getBoolean("hydrion.dev"); // the launcher script sets this property
     if (isProcess && settings.get(WARM_UP) && !isDev) {
       startWarmUp();
@@ -578,6 +586,11 @@ public final class Server implements AutoCloseable {
 
   private void closeParts() {
     stopRequested.countDown();
+    Thread detector = pauseDetector;
+    if (detector != null) {
+      detector.interrupt();
+      Uninterruptibles.run(detector::join);
+    }
     WarmUp running = warmUp;
     if (running != null) {
       running.close();

@@ -7,6 +7,7 @@ import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.spec.Arguments;
 import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTable;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.WordArguments;
 import io.hydrion.security.acl.AclLog;
@@ -237,6 +238,11 @@ public final class Authorization {
    * @throws CommandError if the client may not run the named command at all
    */
   public static KeyPermission keysOf(Request request, String name) {
+    return keysOf(request, name, request.db().index());
+  }
+
+  /** As {@link #keysOf(Request, String)}, in any database. */
+  public static KeyPermission keysOf(Request request, String name, int database) {
     User user = request.session().auth().effectiveUser();
     if (user == null || !user.isLimited()) {
       return KeyPermission.ALL;
@@ -244,7 +250,6 @@ public final class Authorization {
     CommandSpec command =
         requireNonNull(request.worker().context().commands().findByOriginalName(name));
     Arguments withoutKeys = new WordArguments(List.of(name));
-    int database = request.db().index();
     Denial denial = user.check(command, withoutKeys, database);
     if (denial != null) {
       throw new PermissionError(
@@ -299,6 +304,23 @@ public final class Authorization {
           Denial.Reason.DATABASE,
           request.command().fullName());
     }
+  }
+
+  /**
+   * Whether a report may show the client what another command shows.
+   *
+   * @param name a command, or a subcommand as {@code container|name}
+   */
+  public static boolean mayRun(Request request, String name) {
+    User user = request.session().auth().effectiveUser();
+    CommandTable commands = request.worker().context().commands();
+    return user == null || user.mayRun(commands, name, request.db().index());
+  }
+
+  /** Charges the client's user for its commands so far. Call this before it gets another user. */
+  public static void leaveUser(Request request) {
+    Worker worker = request.worker();
+    worker.context().telemetry().users().collect(request.session(), worker.usageInBatch());
   }
 
   /** The databases that a report may show to the client. */

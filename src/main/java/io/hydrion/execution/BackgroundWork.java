@@ -6,12 +6,14 @@ import io.hydrion.execution.session.BlockedClient;
 import io.hydrion.execution.session.ClientWait;
 import io.hydrion.execution.session.QueuedCommand;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.Usage;
 import io.hydrion.execution.session.WaitState;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.memory.Reservation;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.security.audit.LogTags;
 import io.hydrion.store.LockWaiter;
 import io.hydrion.store.ShardBusyException;
@@ -223,6 +225,9 @@ public final class BackgroundWork {
       worker.end();
     }
     if (reply != null) {
+      // A query computes in the background. Other work mostly waits, as for a disk or a node.
+      long nanos = job.command.command().has(CommandTrait.QUERY) ? worker.nanosInBatch() : 0;
+      job.session.activity().add(new Usage(0, nanos, 0, 0, worker.errorsInBatch()));
       // Release the command's reserved memory before replying, so that it is available for the
       // client's next command.
       job.memory.close();

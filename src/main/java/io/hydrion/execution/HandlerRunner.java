@@ -2,6 +2,8 @@ package io.hydrion.execution;
 
 import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.metrics.CommandTimer;
+import io.hydrion.execution.metrics.HotKeys;
+import io.hydrion.execution.metrics.KeySample;
 import io.hydrion.execution.metrics.Telemetry;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.state.ServerFlags;
@@ -86,7 +88,7 @@ final class HandlerRunner {
     if (failed) {
       worker.stats().failed[command.id()]++;
     }
-    time(worker, request, began, Math.max(0, out.drained() + out.length() - written));
+    time(worker, request, began, Math.max(0, out.drained() + out.length() - written), hasRun);
   }
 
   /** Whether a call is a write, or runs a script that is not declared as read-only. */
@@ -164,7 +166,7 @@ final class HandlerRunner {
         || serverFlags.mayHold(true);
   }
 
-  private void time(Worker worker, Request request, long began, long replied) {
+  private void time(Worker worker, Request request, long began, long replied, boolean hasRun) {
     long elapsed =
         worker
             .timer()
@@ -174,7 +176,7 @@ final class HandlerRunner {
                 began,
                 request.suspension().isRetry());
     if (elapsed != CommandTimer.IN_RUN) {
-      observe(worker, request, elapsed, replied);
+      observe(worker, request, elapsed, replied, hasRun);
     }
   }
 
@@ -198,7 +200,7 @@ final class HandlerRunner {
     }
     awaitLogIfRead(request);
     worker.stats().commands++;
-    time(worker, request, worker.timer().lastNanos(), out.length() - length);
+    time(worker, request, worker.timer().lastNanos(), out.length() - length, true);
     return true;
   }
 
@@ -251,7 +253,8 @@ final class HandlerRunner {
     }
   }
 
-  private void observe(Worker worker, Request request, long elapsedNanos, long replyBytes) {
+  private void observe(
+      Worker worker, Request request, long elapsedNanos, long replyBytes, boolean hasRun) {
     CommandSpec command = request.command();
     if (!command.isConstantTime()) {
       worker.readClock();
@@ -260,12 +263,24 @@ final class HandlerRunner {
     long requestBytes = worker.isNested() ? 0 : request.respLength();
     telemetry.recordSizes(
         command, request, request.session(), worker.nowMillis(), requestBytes, replyBytes);
-    // Commands called by a script are counted as part of the script's cost.
-    if (telemetry.hotKeys().isActive() && !worker.isCalledByScript()) {
-      telemetry.hotKeys().ran(command, request, elapsedNanos, request.respLength() + replyBytes);
+    // Commands called by a script are counted as part of the script's cost, and forwarded ones on
+    // the node that runs them.
+    if (hasRun && !worker.isCalledByScript()) {
+      countKeys(request, elapsedNanos, replyBytes);
     }
     if (!request.suspension().isRetry()) {
       telemetry.feedMonitors(worker, command, request, request.session(), request.db().index());
+    }
+  }
+
+  private void countKeys(Request request, long elapsedNanos, long replyBytes) {
+    HotKeys hotKeys = telemetry.hotKeys();
+    if (hotKeys.isActive()) {
+      hotKeys.ran(request.command(), request, elapsedNanos, request.respLength() + replyBytes);
+    }
+    KeySample sample = hotKeys.sample();
+    if (sample != null && !request.session().isPrimary()) {
+      sample.ran(request.command(), request, request.db().index(), elapsedNanos);
     }
   }
 

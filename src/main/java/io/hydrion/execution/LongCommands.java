@@ -321,7 +321,7 @@ public final class LongCommands {
         worker.writeHeldMessages();
       }
     } finally {
-      session.activity().addCommands(worker.commandsInBatch());
+      session.activity().add(worker.usageInBatch());
       worker.end();
     }
   }

@@ -4,11 +4,13 @@ import io.hydrion.execution.change.KeyspaceEventCollector;
 import io.hydrion.execution.change.PendingChanges;
 import io.hydrion.execution.change.PostCommandTasks;
 import io.hydrion.execution.metrics.CommandTimer;
+import io.hydrion.execution.metrics.LoopWatch;
 import io.hydrion.execution.metrics.WorkerStats;
 import io.hydrion.execution.pubsub.MessageSender;
 import io.hydrion.execution.session.PendingReplies;
 import io.hydrion.execution.session.ReplyBarrier;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.Usage;
 import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.protocol.CommandBatch;
@@ -48,6 +50,7 @@ public final class Worker implements MessageSender {
   private final RespWriter out;
   private final WorkerStats stats;
   private final CommandTimer timer;
+  private final LoopWatch watch;
   private final HeldLocks locks;
   private final OptimisticReader optimisticReader;
   private final PostCommandTasks changes;
@@ -103,6 +106,7 @@ public final class Worker implements MessageSender {
   private int inputBytes;
   private int inputFree;
   private long commandsBeforeBatch;
+  private long errorsBeforeBatch;
 
   private @Nullable EvictionPool evictionPool;
   private @Nullable StoreRules storeRules;
@@ -158,6 +162,11 @@ public final class Worker implements MessageSender {
     optimisticReader = new OptimisticReader(context.keyspace(), stats);
     prefetch = new Prefetch(context.commands(), context.keyspace());
     request = new Request(this);
+    watch =
+        new LoopWatch(
+            context.telemetry().pauses(),
+            System::nanoTime,
+            () -> current == null ? null : running());
     readClock();
   }
 
@@ -217,6 +226,11 @@ public final class Worker implements MessageSender {
 
   CommandTimer timer() {
     return timer;
+  }
+
+  /** Returns the watch to which an event loop that has this worker reports its progress. */
+  public LoopWatch watch() {
+    return watch;
   }
 
   public HeldLocks locks() {
@@ -344,9 +358,25 @@ public final class Worker implements MessageSender {
     return stats.commands - commandsBeforeBatch;
   }
 
+  /** Returns how long those commands have taken. That is complete only after {@link #end}. */
+  public long nanosInBatch() {
+    return timer.elapsedNanos();
+  }
+
+  /** Returns the number of errors that the current client's batch has replied. */
+  public long errorsInBatch() {
+    return out.errors() - errorsBeforeBatch;
+  }
+
+  /** Returns what the current client's batch has used so far. */
+  public Usage usageInBatch() {
+    return new Usage(commandsInBatch(), nanosInBatch(), 0, 0, errorsInBatch());
+  }
+
   /** Clears the state left by a client whose commands ended in an internal failure. */
   private void reset() {
     commandsBeforeBatch = stats.commands;
+    errorsBeforeBatch = out.errors();
     out.clear();
     out.setMuted(false);
     changes.clear();

@@ -284,7 +284,12 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     RespWriter out = worker.out();
     out.clear();
     out.setSink(isRemote ? new Sink(call) : null);
-    call.at = backend.dispatcher().process(session, worker, call.request, call.at, call.length);
+    worker.watch().busy();
+    try {
+      call.at = backend.dispatcher().process(session, worker, call.request, call.at, call.length);
+    } finally {
+      worker.watch().idle();
+    }
     append(call, out.bytes(), out.length(), worker.takeBarrier());
     out.clear();
     out.setSink(null);

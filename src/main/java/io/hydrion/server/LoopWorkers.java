@@ -26,6 +26,7 @@ public final class LoopWorkers {
           loop.execute(NonBlockingThreads::markCurrent);
           Worker worker = backend.newWorker();
           worker.setTimeSliceNanos(TIME_SLICE_NANOS);
+          loop.execute(() -> backend.context().telemetry().watchCurrentThread(worker.watch()));
           return worker;
         });
   }

@@ -186,7 +186,7 @@ class ClusterMonitoringTest extends TwoNodes {
   }
 
   private static List<String> metricsIn(String text) {
-    return Pattern.compile("redis_\\w+")
+    return Pattern.compile("(redis|jvm)_\\w+")
         .matcher(text)
         .results()
         .map(MatchResult::group)

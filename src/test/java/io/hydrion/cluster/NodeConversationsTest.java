@@ -106,6 +106,7 @@ class NodeConversationsTest extends TwoNodes {
     try (Jedis client = connect(first)) {
       assertThat(call(client, "DBSIZE")).isEqualTo("0");
       assertThat(call(client, "TS.QUERYINDEX a=b")).isEqualTo("[]");
+      assertThat(call(client, "INFO.SLOW PAUSES")).isEqualTo("# Pauses\nnone\n");
       call(client, "AUTH app x");
       assertThat(call(client, "SET a 1")).isEqualTo("OK");
     }

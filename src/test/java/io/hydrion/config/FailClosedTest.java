@@ -43,6 +43,15 @@ class FailClosedTest {
         .isNotEmpty();
   }
 
+  @Test
+  void slotStatistics_areRefused() {
+    String name = "cluster-slot-stats-enabled";
+    assertThatThrownBy(() -> Config.builder().set(name, "yes").build())
+        .hasMessageContaining("is not supported");
+    assertThat(settings(Config.builder().set(name, "no")).set(name, "yes"))
+        .contains("is not supported");
+  }
+
   @ParameterizedTest
   @CsvSource({
     "bind-source-addr, 10.0.0.1",

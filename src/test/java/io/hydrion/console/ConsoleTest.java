@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.CommandException;
 import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
 import io.hydrion.config.Config;
+import io.hydrion.execution.metrics.PauseLog;
 import io.hydrion.testing.TestGroup;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -574,7 +576,13 @@ class ConsoleTest extends ConsoleFixture {
     browser.press("8");
     browser.sees("client|list", "<b>shop</b>", "hydrion-console");
     browser.click("Slow commands");
-    browser.sees("ECHO " + MARKUP);
+    browser.sees("ECHO " + MARKUP + "\tdefault");
+    PauseLog pauses = TestServers.engine(http.server).context().telemetry().pauses();
+    pauses.add(PauseLog.Kind.COLLECTION, 250_000_000, "G1 Young Generation");
+    browser.click("Pauses");
+    browser.sees("gc-pause\tG1 Young Generation");
+    browser.click("Users");
+    browser.sees("CPU time", "default");
     browser.click("Running queries");
     browser.sees("No query is running");
     browser.click("Denials");

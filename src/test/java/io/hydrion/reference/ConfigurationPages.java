@@ -80,8 +80,8 @@ final class ConfigurationPages {
             "All directives of Redis 8.8 and Valkey 9.1 are known. Any other stops the start.")
         .heading(3, "Refused")
         .paragraph(
-            "These ask for a safeguard that Hydrion lacks. Any value but the default stops the"
-                + " start, and CONFIG SET refuses it.")
+            "These ask for a safeguard or data that Hydrion lacks. Any value but the default stops"
+                + " the start, and CONFIG SET refuses it.")
         .paragraph(names(Support.REFUSED))
         .heading(3, "Ignored with a warning")
         .paragraph(

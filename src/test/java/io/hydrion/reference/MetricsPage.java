@@ -22,7 +22,7 @@ final class MetricsPage {
             .paragraph(
                 """
                 `GET /metrics` on the HTTP port has these metrics for Prometheus. They are named as redis_exporter names
-                them, so its dashboards work. [Monitoring](../operate/monitoring.md) says which ones to watch.
+                them, so its dashboards work; `jvm_*` have the names of Prometheus's Java client. [Monitoring](../operate/monitoring.md) says which ones to watch.
 
                 Those of replicas, clusters, stores and the GPU appear only where they apply. `redis_store_*` have the label
                 `store`. Most metrics are also fields of INFO or STORE.INFO, without `redis_`; the last column has the name
@@ -31,7 +31,7 @@ final class MetricsPage {
             .table("metric", "type", "meaning", "field");
     List<String> unused = new ArrayList<>();
     for (MetricFamily metric : declared()) {
-      String name = quoted("redis_" + metric.exportedName());
+      String name = quoted(metric.prometheusName());
       if (metric.help().startsWith("Always 0")) {
         unused.add(name);
       } else {
@@ -62,7 +62,7 @@ final class MetricsPage {
         }
       }
     }
-    metrics.sort(Comparator.comparing(MetricFamily::exportedName));
+    metrics.sort(Comparator.comparing(MetricFamily::prometheusName));
     return metrics;
   }
 }

@@ -31,9 +31,12 @@ public final class TestGroup implements AutoCloseable {
   public final Hydrion witness;
   private final LocalQuorum quorum = new LocalQuorum();
 
-  public TestGroup(Path directory) throws IOException {
-    first = start(directory);
-    second = start(directory);
+  /**
+   * @param directives names and values for the two nodes with data
+   */
+  public TestGroup(Path directory, String... directives) throws IOException {
+    first = start(directory, directives);
+    second = start(directory, directives);
     witness =
         start(
             directory,

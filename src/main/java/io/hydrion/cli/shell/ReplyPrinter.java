@@ -24,8 +24,8 @@ public final class ReplyPrinter {
 
   private static final Pattern REPORT =
       Pattern.compile(
-          "(INFO|LOLWUT|TABLE\\.EXPLAIN) .*|(CLIENT|CLUSTER) (INFO|LIST|NODES|MOVES|PROBLEMS)"
-              + "|(MEMORY|LATENCY) (DOCTOR|GRAPH|MALLOC-STATS)");
+          "(INFO|INFO\\.SLOW|LOLWUT|TABLE\\.EXPLAIN) .*|(CLIENT|CLUSTER)"
+              + " (INFO|LIST|NODES|MOVES|PROBLEMS)|(MEMORY|LATENCY) (DOCTOR|GRAPH|MALLOC-STATS)");
   private static final Pattern QUERY = Pattern.compile("TABLE\\.((QUERY|SQL)(_RO)?|CURSOR)");
   private static final Pattern NUMERIC = Pattern.compile("([IF]\\d|DECIMAL|NUMERIC).*");
   private static final Pattern UNPRINTABLE = Pattern.compile("[\\p{C}\\p{Zl}\\p{Zp}\\x{fffd}]");

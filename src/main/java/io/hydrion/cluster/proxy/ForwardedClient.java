@@ -41,7 +41,7 @@ public record ForwardedClient(
     return new ForwardedClient(
         session.output(),
         session.isResp3(),
-        session.auth().user(),
+        session.auth().clientUser(),
         user != null && session.isLimited() ? user.rules() : null,
         session.cluster().acks(),
         session.database(),

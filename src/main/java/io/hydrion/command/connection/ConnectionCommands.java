@@ -224,6 +224,7 @@ public final class ConnectionCommands {
     } else if (session.isInTransaction() && isOtherLimitedUser(request, user)) {
       throw new CommandError("RATELIMIT this user has a rate limit, log in outside a transaction");
     } else {
+      Authorization.leaveUser(request);
       session.auth().login(user);
       logins.succeeded(session.actor(), request.command().name());
     }
@@ -347,6 +348,7 @@ public final class ConnectionCommands {
     request.db().select(0);
     session.setResp3(false);
     out.setResp3(false);
+    Authorization.leaveUser(request);
     admission.begin(session);
     session.labels().setName("");
     session.modes().isNoEvict = false;

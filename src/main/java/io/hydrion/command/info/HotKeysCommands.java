@@ -3,30 +3,50 @@ package io.hydrion.command.info;
 import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 
+import io.hydrion.cluster.Cluster;
 import io.hydrion.command.Help;
+import io.hydrion.command.NodeReplies;
 import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.metrics.HeavyHitters;
 import io.hydrion.execution.metrics.HotKeys;
 import io.hydrion.execution.metrics.Telemetry;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.AuditPolicy;
 import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
+import io.hydrion.util.io.ProcessStats.CpuTime;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.LongSummaryStatistics;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
-/** HOTKEYS: the keys that cost the most CPU time and network traffic. */
+/**
+ * HOTKEYS: the keys that cost the most CPU time and network traffic. A client whose commands are
+ * forwarded to other nodes gets those of the whole cluster.
+ */
 public final class HotKeysCommands {
   private static final int METRICS_MAX = 2;
   private static final int COUNT_DEFAULT = 10;
   private static final int COUNT_MAX = 64;
   private static final int SECONDS_MAX = 1_000_000;
+  private static final int NODE_TIMEOUT_SECONDS = 10;
 
   private final Telemetry telemetry;
+  private final Supplier<@Nullable Cluster> currentCluster;
 
-  public HotKeysCommands(Telemetry telemetry) {
+  public HotKeysCommands(Telemetry telemetry, Supplier<@Nullable Cluster> currentCluster) {
+    this.currentCluster = currentCluster;
     this.telemetry = telemetry;
   }
 
@@ -42,13 +62,13 @@ public final class HotKeysCommands {
         .audit(AuditPolicy.NONE)
         .complexity("O(K), K = keys returned")
         .summary("Returns the hot keys, and totals.")
-        .run(this::get);
+        .run(onAllNodes((request, out) -> write(hotKeys().report(), out), this::merge));
     container.help("8.6.1").run(Help::subcommands);
     container
         .sub("RESET", 2, "8.6.0", ADMIN | NOSCRIPT)
         .complexity("O(1)")
         .summary("Drops the results.")
-        .run(this::reset);
+        .run(onAllNodes(this::reset, HotKeysCommands::okIfAny));
     container
         .sub("START", -2, "8.6.0", ADMIN | NOSCRIPT)
         .syntax(
@@ -57,13 +77,111 @@ public final class HotKeysCommands {
                 + " slots=[SLOTS count:integer slot [slot ...]]")
         .complexity("O(1)")
         .summary("Starts tracking hot keys.")
-        .run(this::start);
+        .run(onAllNodes(this::start, HotKeysCommands::okIfAny));
     container
         .sub("STOP", 2, "8.6.0", ADMIN | NOSCRIPT)
         .complexity("O(1)")
         .summary("Stops tracking and keeps the results.")
-        .run(this::stop);
+        .run(onAllNodes(this::stop, HotKeysCommands::okIfAny));
     return List.of(container);
+  }
+
+  /**
+   * Returns a handler that sends a proxy's client's command to all nodes.
+   *
+   * @param combine gets the primaries' replies, except nil, unless a node has replied an error
+   */
+  private CommandHandler onAllNodes(
+      CommandHandler local, BiConsumer<List<Object>, RespWriter> combine) {
+    return (request, out) -> {
+      Cluster cluster = currentCluster.get();
+      if (cluster == null
+          || cluster.view().topology().nodes().size() < 2
+          || !cluster.proxy().serves(request.session())
+          || !request.suspension().mayBlock()) {
+        local.handle(request, out);
+        return;
+      }
+      RespWriter command = new RespWriter();
+      request.writeTo(command);
+      byte[] bytes = command.toBytes();
+      NodeReplies nodes = new NodeReplies(request, cluster, NODE_TIMEOUT_SECONDS);
+      cluster.view().topology().nodes().stream()
+          .filter(node -> !node.hasFailed() && !node.info().isWitness())
+          .forEach(node -> nodes.ask(node, bytes));
+      nodes.await(request, (again, reply) -> combine.accept(ofPrimaries(nodes), reply));
+    };
+  }
+
+  /** Leaves out the replies of replicas, which count their primaries' writes once more. */
+  private static List<Object> ofPrimaries(NodeReplies nodes) {
+    List<Object> replies = new ArrayList<>();
+    nodes.forEach(
+        (node, reply) -> {
+          if (reply instanceof RespReader.ReplyError error) {
+            throw new CommandError(error.message());
+          } else if (reply != null && node.isPrimary()) {
+            replies.add(reply);
+          }
+        });
+    return replies;
+  }
+
+  private static void okIfAny(List<Object> replies, RespWriter out) {
+    if (replies.isEmpty()) {
+      out.nil();
+    } else {
+      out.ok();
+    }
+  }
+
+  /** Adds up the nodes' replies to HOTKEYS GET, so that the cluster looks like one server. */
+  private void merge(List<Object> replies, RespWriter out) {
+    List<Map<String, Object>> nodes =
+        replies.stream().map(reply -> NodeReplies.fields(((List<?>) reply).getFirst())).toList();
+    Function<String, LongSummaryStatistics> all =
+        name ->
+            nodes.stream()
+                .mapToLong(node -> (Long) node.getOrDefault(name, 0L))
+                .summaryStatistics();
+    HotKeys.Report own = hotKeys().report();
+    int count = own == null ? COUNT_MAX : own.options().count();
+    write(
+        nodes.isEmpty()
+            ? null
+            : new HotKeys.Report(
+                new HotKeys.Options(
+                    nodes.getFirst().containsKey("by-cpu-time-us"),
+                    nodes.getFirst().containsKey("by-net-bytes"),
+                    count,
+                    0,
+                    (int) all.apply("sample-ratio").getMax()),
+                all.apply("tracking-active").getMax() > 0,
+                all.apply("collection-start-time-unix-ms").getMin(),
+                all.apply("collection-duration-ms").getMax(),
+                all.apply("all-commands-all-slots-us").getSum() * 1000,
+                all.apply("net-bytes-all-commands-all-slots").getSum(),
+                new CpuTime(
+                    all.apply("total-cpu-time-user-ms").getSum() / 1e3,
+                    all.apply("total-cpu-time-sys-ms").getSum() / 1e3),
+                all.apply("total-net-bytes").getSum(),
+                top(nodes, "by-cpu-time-us", 1000, count),
+                top(nodes, "by-net-bytes", 1, count)),
+        out);
+  }
+
+  private static List<HeavyHitters.Hitter> top(
+      List<Map<String, Object>> nodes, String name, int unit, int count) {
+    Map<String, Long> sums = new TreeMap<>();
+    for (Map<String, Object> node : nodes) {
+      NodeReplies.fields(node.getOrDefault(name, List.of()))
+          .forEach((key, sum) -> sums.merge(key, (Long) sum, Long::sum));
+    }
+    return sums.entrySet().stream()
+        .sorted(Map.Entry.<String, Long>comparingByValue().reversed())
+        .limit(count)
+        .map(key -> new HeavyHitters.Hitter(Bytes.of(key.getKey()), key.getValue() * unit, 0))
+        .toList();
   }
 
   private void start(Request request, RespWriter out) {
@@ -152,8 +270,7 @@ public final class HotKeysCommands {
     }
   }
 
-  private void get(Request request, RespWriter out) {
-    HotKeys.Report report = hotKeys().report();
+  private static void write(HotKeys.@Nullable Report report, RespWriter out) {
     if (report == null) {
       out.nil();
       return;

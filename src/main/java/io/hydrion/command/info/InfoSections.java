@@ -30,6 +30,7 @@ import io.hydrion.execution.metrics.InfoSection;
 import io.hydrion.execution.metrics.InfoSection.Shown;
 import io.hydrion.execution.metrics.InstantaneousMetrics;
 import io.hydrion.execution.metrics.InstantaneousMetrics.Counter;
+import io.hydrion.execution.metrics.JvmMetric;
 import io.hydrion.execution.metrics.LatencyHistogram;
 import io.hydrion.execution.metrics.Metric;
 import io.hydrion.execution.metrics.MetricSink;
@@ -101,11 +102,16 @@ public final class InfoSections {
     totals = context.telemetry().counters().totals();
   }
 
-  /** Reports all metrics that {@code INFO everything} shows, plus the cluster's health. */
+  /**
+   * Reports all metrics that {@code INFO everything} shows, and those that only Prometheus gets.
+   */
   public static void reportAll(InfoSources sources, IntPredicate isVisible, MetricSink out) {
     InfoSections sections = new InfoSections(sources, isVisible, out);
     sections.report(List.of("all"));
     sections.clusterHealth();
+    sources.context().telemetry().pauses().report(out);
+    sources.context().telemetry().users().report(out);
+    JvmMetric.report(out);
   }
 
   /** Reports the sections that these arguments of INFO, in lower case, ask for. */

@@ -43,6 +43,7 @@ public record InfoSources(
   public void reset() {
     context.telemetry().counters().reset();
     context.telemetry().errors().reset();
+    context.telemetry().users().reset();
     context.users().log().resetCounts();
     context.sessions().resetCounts();
     context.rateLimiter().resetCount();

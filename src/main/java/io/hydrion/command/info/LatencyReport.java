@@ -5,7 +5,9 @@ import static io.hydrion.config.Directives.LATENCY_MONITOR_THRESHOLD;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.metrics.HealthWarning;
 import io.hydrion.execution.metrics.LatencyMonitor;
+import io.hydrion.execution.metrics.PauseLog;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 
@@ -13,22 +15,25 @@ import java.util.Map;
 final class LatencyReport {
   private static final int COLUMNS_MAX = 80;
   private static final int ROWS = 4;
+  private static final int CAUSES_MAX = 3;
   private static final int RECENT_SECONDS = 300;
 
   private LatencyReport() {}
 
   static String doctor(ServerContext context) {
-    if (context.settings().get(LATENCY_MONITOR_THRESHOLD) <= 0) {
-      return "The latency monitor is off. Switch it on with CONFIG SET latency-monitor-threshold"
-          + " <milliseconds>, let the server work for a while and ask again.\n";
-    }
     Map<String, LatencyMonitor.Series> all = context.telemetry().latency().all();
+    long threshold = context.settings().get(LATENCY_MONITOR_THRESHOLD);
+    String scope =
+        threshold > 0
+            ? "Commands are recorded here if they take at least " + threshold + " ms."
+            : "Commands are recorded here only after CONFIG SET latency-monitor-threshold"
+                + " <milliseconds>.";
+    scope += " INFO.SLOW shows the pauses, slow commands, hot keys and large keys of all nodes.\n";
     if (all.isEmpty()) {
-      return "No delay has been recorded: nothing took as long as the threshold of "
-          + context.settings().get(LATENCY_MONITOR_THRESHOLD)
-          + " ms.\n";
+      return "No delay has been recorded.\n" + scope;
     }
     StringBuilder text = new StringBuilder("Recorded delays:\n\n");
+    long now = context.clock().millis() / 1000;
     int number = 1;
     for (Map.Entry<String, LatencyMonitor.Series> entry : all.entrySet()) {
       List<LatencyMonitor.Sample> samples = entry.getValue().samples();
@@ -41,13 +46,18 @@ final class LatencyReport {
         text.append(", one every ").append(span / (samples.size() - 1)).append(" s");
       }
       text.append("; the worst took ").append(entry.getValue().maxMillis()).append(" ms.\n");
+      samples.stream()
+          .filter(sample -> !sample.cause().isEmpty())
+          .sorted(Comparator.comparingLong(LatencyMonitor.Sample::millis).reversed())
+          .limit(CAUSES_MAX)
+          .forEach(sample -> text.append("   ").append(describe(sample, now)).append('\n'));
     }
     text.append("\nWhat to look at:\n\n");
     all.keySet().stream()
         .flatMap(event -> advice(event).stream())
         .distinct()
         .forEach(advice -> text.append("- ").append(advice).append('\n'));
-    return text.toString();
+    return text.append('\n').append(scope).toString();
   }
 
   private static List<String> advice(String event) {
@@ -63,35 +73,56 @@ final class LatencyReport {
           List.of(
               slowLog,
               walks,
-              "Fast commands that are slow point at the machine or the garbage collector: check CPU"
-                  + " load, swap, and the pauses in the GC log.");
+              "Fast commands that are slow point at the machine or the garbage collector:"
+                  + " INFO.SLOW PAUSES lists the pauses of the process.");
+      case "cpu-throttling" -> List.of("Raise the CPU limit of the container, or remove it.");
+      case "event-loop-stall" ->
+          List.of(
+              "The other clients of that event loop had to wait. INFO.SLOW COMMANDS names slow"
+                  + " commands and their users.");
+      case "gc-pause" ->
+          List.of(
+              "Garbage collections take long if the process lacks CPU or memory. Check"
+                  + " heap_used in INFO memory, and that the machine does not swap.");
+      case "process-pause" ->
+          List.of(
+              "Check the machine: other busy processes, swap, and snapshots or migrations of a"
+                  + " virtual machine.");
       case "expire-cycle" ->
           List.of("Many keys expire at the same time; add random jitter to their TTLs.");
       case "eviction-cycle" ->
           List.of("Memory is at maxmemory and writes come faster than keys can be evicted.");
-      default -> List.of();
+      default -> List.of("LATENCY HISTORY " + event + " has the times.");
     };
   }
 
   /**
    * Returns a warning for each latency monitor event that has had a spike in the last five minutes.
+   * Short pauses do not count, since they are recorded without anybody asking.
    */
   static List<HealthWarning> warnings(ServerContext context) {
     List<HealthWarning> found = new ArrayList<>();
     long now = context.clock().millis() / 1000;
     for (var entry : context.telemetry().latency().all().entrySet()) {
-      LatencyMonitor.Sample last = entry.getValue().samples().getLast();
-      if (now - last.seconds() < RECENT_SECONDS) {
-        List<String> advice = advice(entry.getKey());
-        found.add(
-            HealthWarning.warning(
-                "latency",
-                "The event %s took %s ms, %s ago."
-                    .formatted(entry.getKey(), last.millis(), age(now - last.seconds())),
-                advice.isEmpty() ? "LATENCY DOCTOR tells more." : String.join(" ", advice)));
-      }
+      String event = entry.getKey();
+      long least = PauseLog.isPause(event) ? PauseLog.LONG_MILLIS : 0;
+      entry.getValue().samples().reversed().stream()
+          .filter(sample -> now - sample.seconds() < RECENT_SECONDS && sample.millis() >= least)
+          .findFirst()
+          .map(
+              last ->
+                  HealthWarning.warning(
+                      "latency",
+                      "The event " + event + " took " + describe(last, now),
+                      String.join(" ", advice(event))))
+          .ifPresent(found::add);
     }
     return found;
+  }
+
+  private static String describe(LatencyMonitor.Sample sample, long nowSeconds) {
+    String cause = sample.cause().isEmpty() ? "" : ": " + sample.cause();
+    return "%s ms, %s ago%s.".formatted(sample.millis(), age(nowSeconds - sample.seconds()), cause);
   }
 
   /**

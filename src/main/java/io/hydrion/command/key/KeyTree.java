@@ -207,6 +207,13 @@ final class KeyTree extends KeyWalk.Reader {
     leaves.add(leaf);
   }
 
+  /** Returns the top-ranked keys so far, in no order. */
+  List<LargestKeys.Key> leaves(int database) {
+    return leaves.stream()
+        .map(leaf -> new LargestKeys.Key(database, leaf.name, leaf.type, leaf.bytes))
+        .toList();
+  }
+
   /** Writes the reply of KEYS.TREE. */
   void writeTo(RespWriter out, long cursor, int slots) {
     Comparator<Item> order = options.order == Order.BYTES ? LARGEST : MOST_KEYS;

@@ -344,7 +344,10 @@ public final class ReplicationCommands {
           request, "Only a node of the cluster may act for other users");
     }
     try {
-      session.auth().login(context.users().guest(request.text(2), request.text(3)));
+      Authorization.leaveUser(request);
+      session
+          .auth()
+          .loginFor(request.text(2), context.users().guest(request.text(2), request.text(3)));
       session.cluster().setAcks(ClusterState.Acks.valueOf(request.text(4)));
     } catch (RuleException | IllegalArgumentException e) {
       out.error(Errors.SYNTAX);

@@ -41,6 +41,7 @@ public final class ClientLifecycle {
       return;
     }
     session.waiting().endLockWait();
+    context.telemetry().users().ended(session);
     context.tracking().forget(session);
     transactions.forget(session);
     forgetReplica.accept(session);

@@ -144,6 +144,8 @@ public final class Dispatcher {
       }
       session.activity().commands += worker.commandsInBatch();
       worker.end();
+      session.activity().nanos += worker.nanosInBatch();
+      session.activity().errors += worker.errorsInBatch();
       // A client that has waited for a lock keeps its reservations for its whole time slice.
       if ((session.restrictions() & Session.AWAITED_LOCK) != 0
           && !session.awaits(ClientWait.Reason.LOCK)) {

@@ -61,7 +61,13 @@ public final class CommandLog {
 
   /** A logged command; {@code seconds} is when it ran, since the epoch. */
   public record Item(
-      long id, long seconds, long value, List<byte[]> arguments, String address, String name) {}
+      long id,
+      long seconds,
+      long value,
+      List<byte[]> arguments,
+      String address,
+      String name,
+      String user) {}
 
   private final Deque<Item> items = new ArrayDeque<>();
   private volatile long threshold;
@@ -95,7 +101,15 @@ public final class CommandLog {
 
   private synchronized void add(List<byte[]> command, Session by, long nowMillis, long value) {
     String shown = Printable.abbreviate(by.labels().name(), NAME_MAX);
-    items.addFirst(new Item(nextId++, nowMillis / 1000, value, command, by.address(), shown));
+    items.addFirst(
+        new Item(
+            nextId++,
+            nowMillis / 1000,
+            value,
+            command,
+            by.address(),
+            shown,
+            by.auth().clientUser()));
     trim();
   }
 

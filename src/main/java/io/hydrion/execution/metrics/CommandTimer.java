@@ -161,7 +161,12 @@ public final class CommandTimer {
     if (runLength > 0) {
       endRun(clock.nanos(), Long.MAX_VALUE);
     }
-    stats.commandNanos += lastNanos - timeSliceBeganNanos;
+    stats.commandNanos += elapsedNanos();
+  }
+
+  /** Returns the time from the beginning of the time slice to the last clock reading. */
+  public long elapsedNanos() {
+    return lastNanos - timeSliceBeganNanos;
   }
 
   /**

@@ -10,7 +10,7 @@ import java.util.TreeMap;
 
 /**
  * Finds the keys with the largest sums of weights among any number of keys, in bounded memory. Not
- * thread-safe: {@link HotKeys} guards it.
+ * thread-safe: its owner guards it.
  */
 public final class HeavyHitters {
   /*
@@ -26,12 +26,13 @@ public final class HeavyHitters {
    */
   static final int KEY_BYTES_MAX = 4096;
 
-  /** A key and its sum of weights. */
-  public record Hitter(byte[] key, long sum) {}
+  /** A key, its sum of weights, and the sum of the costs that came with them. */
+  public record Hitter(byte[] key, long sum, long cost) {}
 
   private static final class Sum {
     final long floorBefore;
     long weights;
+    long cost;
 
     Sum(long floorBefore) {
       this.floorBefore = floorBefore;
@@ -47,6 +48,11 @@ public final class HeavyHitters {
 
   /** Adds a weight to a key's sum. */
   void add(byte[] a, int off, int len, long weight) {
+    add(a, off, len, weight, 0);
+  }
+
+  /** Adds a weight, and a second quantity that does not affect the key's rank. */
+  void add(byte[] a, int off, int len, long weight, long cost) {
     if (weight <= 0 || len > KEY_BYTES_MAX) {
       return;
     }
@@ -59,6 +65,7 @@ public final class HeavyHitters {
       sums.put(ByteBuffer.wrap(Bytes.copy(a, off, len)), sum);
     }
     sum.weights += weight;
+    sum.cost += cost;
   }
 
   private void raiseFloor() {
@@ -77,7 +84,7 @@ public final class HeavyHitters {
                 .reversed()
                 .thenComparing(Map.Entry::getKey))
         .limit(most)
-        .map(e -> new Hitter(e.getKey().array(), e.getValue().weights))
+        .map(e -> new Hitter(e.getKey().array(), e.getValue().weights, e.getValue().cost))
         .toList();
   }
 }

@@ -67,9 +67,10 @@ public final class HotKeys {
   private final Consumer<Boolean> onSwitch;
   private @Nullable Tracking tracking;
   private volatile boolean active;
+  private volatile @Nullable KeySample sample;
 
   /**
-   * @param onSwitch receives true when tracking starts, false when it stops
+   * @param onSwitch is told whether tracking or a sample needs to hear of each command
    */
   public HotKeys(Clock clock, RandomGenerator random, Consumer<Boolean> onSwitch) {
     this.clock = clock;
@@ -80,6 +81,17 @@ public final class HotKeys {
   /** Whether hot key tracking is on, so that commands must be reported to it. */
   public boolean isActive() {
     return active;
+  }
+
+  /** The sample to which commands must be reported, or null. */
+  public @Nullable KeySample sample() {
+    return sample;
+  }
+
+  /** Begins a sample, or ends it with null. That does not affect tracking. */
+  public synchronized void setSample(@Nullable KeySample value) {
+    sample = value;
+    activate(active);
   }
 
   /** Starts tracking and drops earlier results; false when it is already active. */
@@ -131,7 +143,7 @@ public final class HotKeys {
 
   private void activate(boolean value) {
     active = value;
-    onSwitch.accept(value);
+    onSwitch.accept(value || sample != null);
   }
 
   /** Divides a command's time and bytes equally among its keys. */

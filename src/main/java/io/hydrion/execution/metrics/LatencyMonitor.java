@@ -8,14 +8,18 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The latency monitor: for each kind of event, the spikes above latency-monitor-threshold.
- * Thread-safe.
+ * The latency monitor: for each kind of event, the spikes above latency-monitor-threshold, or the
+ * pauses of the {@link PauseLog}. Thread-safe.
  */
 public final class LatencyMonitor {
   private static final int SAMPLES_MAX = 160;
 
-  /** The highest latency spike within one second. */
-  public record Sample(long seconds, long millis) {}
+  /**
+   * The highest latency spike within one second.
+   *
+   * @param cause empty unless it is a pause
+   */
+  public record Sample(long seconds, long millis, String cause) {}
 
   /** The latency spikes recorded for one kind of event. */
   public record Series(List<Sample> samples, long maxMillis) {}
@@ -28,18 +32,18 @@ public final class LatencyMonitor {
   private final Map<String, Events> byEvent = new TreeMap<>();
 
   /** Records a spike. */
-  public synchronized void add(String event, long seconds, long millis) {
+  public synchronized void add(String event, Sample sample) {
     Events events = byEvent.computeIfAbsent(event, name -> new Events());
-    events.max = Math.max(events.max, millis);
+    events.max = Math.max(events.max, sample.millis);
     Sample last = events.samples.peekLast();
-    if (last != null && last.seconds() == seconds) {
-      if (millis > last.millis()) {
+    if (last != null && last.seconds() == sample.seconds) {
+      if (sample.millis > last.millis()) {
         events.samples.removeLast();
-        events.samples.addLast(new Sample(seconds, millis));
+        events.samples.addLast(sample);
       }
       return;
     }
-    events.samples.addLast(new Sample(seconds, millis));
+    events.samples.addLast(sample);
     if (events.samples.size() > SAMPLES_MAX) {
       events.samples.removeFirst();
     }

@@ -255,6 +255,13 @@ public enum Metric implements MetricFamily {
   LAST_SLOW_EXECUTION_DURATION_SECONDS(GAUGE, "Duration of the newest entry of the slow log"),
   LATENCY_SPIKE_LAST(GAUGE, "Time of the last latency spike, by event_name"),
   LATENCY_SPIKE_DURATION_SECONDS(GAUGE, "Duration of the last latency spike, by event_name"),
+  PAUSES_TOTAL(COUNTER, "Pauses of at least latency-pause-threshold, by event_name"),
+  PAUSE_SECONDS_TOTAL(COUNTER, "Duration of those pauses, by event_name"),
+  USER_COMMANDS_TOTAL(COUNTER, "Commands, by user"),
+  USER_CPU_SECONDS_TOTAL(COUNTER, "Time spent in commands, by user"),
+  USER_NET_INPUT_BYTES_TOTAL(COUNTER, "Bytes read from clients, by user"),
+  USER_NET_OUTPUT_BYTES_TOTAL(COUNTER, "Bytes written to clients, by user"),
+  USER_ERRORS_TOTAL(COUNTER, "Error replies, by user"),
   CONFIG_MAXCLIENTS(GAUGE, "The directive maxclients"),
   CONFIG_MAXMEMORY(GAUGE, "The directive maxmemory");
 

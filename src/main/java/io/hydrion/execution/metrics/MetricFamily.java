@@ -18,6 +18,11 @@ public interface MetricFamily {
   /** Returns the metric's Prometheus name, without the {@code redis_} prefix. */
   String exportedName();
 
+  /** Returns the metric's whole Prometheus name. */
+  default String prometheusName() {
+    return "redis_" + exportedName();
+  }
+
   Type type();
 
   String help();

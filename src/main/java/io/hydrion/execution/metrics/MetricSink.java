@@ -21,11 +21,16 @@ public interface MetricSink {
     return false;
   }
 
+  /** Whether a label may show the name of an ACL user to the reader. */
+  default boolean mayNameUser(String user) {
+    return false;
+  }
+
   /** Reports a cumulative bucket of a Prometheus histogram. The label {@code le} is its bound. */
   default void bucket(MetricFamily metric, long count, String... labels) {}
 
   /** Reports the sum and count of a Prometheus summary or histogram, after its other samples. */
-  default void totals(MetricFamily metric, long sum, long count, String... labels) {}
+  default void totals(MetricFamily metric, Number sum, long count, String... labels) {}
 
   /** Reports a metric both as an INFO field and as a Prometheus sample. */
   default void put(MetricFamily metric, Object value) {

@@ -9,10 +9,12 @@ import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.spec.Arguments;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.util.time.Clock;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Everything that observes running commands: statistics, command logs, latency monitor, MONITOR
@@ -27,9 +29,19 @@ public final class Telemetry {
   private final ErrorStats errors = new ErrorStats();
   private final Map<Kind, CommandLog> logs = new EnumMap<>(Kind.class);
   private final LatencyMonitor latency = new LatencyMonitor();
+  private final PauseLog pauses;
+  private final UserStats users;
+  private final Map<Thread, LoopWatch> loops = new ConcurrentHashMap<>();
 
   public Telemetry(
-      Settings settings, Clock clock, StatsCollector counters, Monitors monitors, HotKeys hotKeys) {
+      Settings settings,
+      Clock clock,
+      StatsCollector counters,
+      Monitors monitors,
+      HotKeys hotKeys,
+      UserStats users) {
+    this.users = users;
+    pauses = new PauseLog(latency, clock);
     this.settings = settings;
     this.clock = clock;
     this.counters = counters;
@@ -56,6 +68,23 @@ public final class Telemetry {
     return latency;
   }
 
+  public PauseLog pauses() {
+    return pauses;
+  }
+
+  public UserStats users() {
+    return users;
+  }
+
+  /** Has the stalls of the calling thread recorded, unless it already has a watch. */
+  public void watchCurrentThread(LoopWatch watch) {
+    loops.putIfAbsent(Thread.currentThread(), watch);
+  }
+
+  Map<Thread, LoopWatch> loops() {
+    return loops;
+  }
+
   public Monitors monitors() {
     return monitors;
   }
@@ -69,6 +98,8 @@ public final class Telemetry {
       CommandSpec command, Arguments arguments, Session by, long nowMillis, long elapsedNanos) {
     if (!command.has(CommandFlags.SKIP_SLOWLOG)) {
       log(Kind.SLOW).add(arguments, by, nowMillis, elapsedNanos / 1000);
+    } else if (command.has(CommandTrait.MONITORING)) {
+      return; // a report that takes its time to measure has delayed nobody
     }
     took(command.has(CommandFlags.FAST) ? "fast-command" : "command", elapsedNanos);
   }
@@ -92,7 +123,7 @@ public final class Telemetry {
     long threshold = settings.get(LATENCY_MONITOR_THRESHOLD);
     long millis = elapsedNanos / 1_000_000;
     if (threshold > 0 && millis >= threshold) {
-      latency.add(event, clock.millis() / 1000, millis);
+      latency.add(event, new LatencyMonitor.Sample(clock.millis() / 1000, millis, ""));
     }
   }
 

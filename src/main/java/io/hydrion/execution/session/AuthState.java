@@ -1,6 +1,7 @@
 package io.hydrion.execution.session;
 
 import io.hydrion.security.acl.User;
+import io.hydrion.security.acl.Users;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -11,6 +12,9 @@ public final class AuthState {
 
   /** The user as it was when the running script or transaction began, or null if none runs. */
   private @Nullable User pinned;
+
+  /** The user for whom another node forwards commands on this session, or null. */
+  private @Nullable String forwardedUser;
 
   private volatile PendingLogins.@Nullable Login pendingLogin;
 
@@ -87,10 +91,27 @@ public final class AuthState {
   }
 
   /**
+   * The name of the user whose commands run in this session, also if another node has forwarded
+   * them. It is empty for a server's own commands.
+   */
+  public String clientUser() {
+    String forwarded = forwardedUser;
+    String name = forwarded != null ? forwarded : user();
+    return session.isPrimary() || name.equals(Users.NODE) ? "" : name;
+  }
+
+  /** Logs another node in for one of its clients. The account need not have that client's name. */
+  public void loginFor(String name, User user) {
+    login(user);
+    forwardedUser = name;
+  }
+
+  /**
    * Marks the client as authenticated as the given user, either after a login or because the
    * default user needs none.
    */
   public void login(User user) {
+    forwardedUser = null;
     account = user;
     endPendingLogin();
     setAuthenticated(true);
@@ -113,6 +134,7 @@ public final class AuthState {
   /** Makes this script session run as the ACL user of the calling client. */
   public void impersonate(Session client) {
     User user = client.auth().effectiveUser();
+    forwardedUser = client.auth().forwardedUser;
     if (account != user) {
       account = user;
       updatePermissions();

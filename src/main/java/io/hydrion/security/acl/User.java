@@ -2,6 +2,9 @@ package io.hydrion.security.acl;
 
 import io.hydrion.protocol.spec.Arguments;
 import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTable;
+import io.hydrion.protocol.spec.WordArguments;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** A user, whose permissions may change at any time. Thread-safe. */
@@ -54,6 +57,17 @@ public final class User {
   /** Why the user may not run a command while a database is selected; null when it may. */
   public @Nullable Denial check(CommandSpec command, Arguments arguments, int database) {
     return rules.check(command, arguments, database);
+  }
+
+  /**
+   * Whether the user may run a command on no keys.
+   *
+   * @param name its original name; {@code container|name} for a subcommand
+   */
+  public boolean mayRun(CommandTable commands, String name, int database) {
+    CommandSpec command = commands.findByOriginalName(name);
+    Arguments call = new WordArguments(List.of(name.split("\\|")));
+    return command != null && check(command, call, database) == null;
   }
 
   /**

@@ -91,7 +91,7 @@ public final class Exchange {
     bodyMax = backend.settings().get(HTTP_MAX_BODY_SIZE);
     connection = HttpClientConnection.of(context.request());
     session = connection.acquire();
-    RequestGuard.adopt(context, session.session());
+    RequestGuard.adopt(context, session.session(), gateway.backend().context().telemetry().users());
     context.addEndHandler(
         any -> {
           if (reader != null) {

@@ -4,7 +4,9 @@ import static io.hydrion.config.Directives.LOGFILE_FORMAT;
 
 import io.hydrion.config.value.LogFormat;
 import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.metrics.UserStats;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.Usage;
 import io.hydrion.security.acl.User;
 import io.hydrion.security.acl.Users;
 import io.hydrion.security.audit.Actor;
@@ -62,8 +64,11 @@ public final class RequestGuard {
    * Binds a session to an admitted HTTP request. The rate limiter has already charged the request
    * for its first command.
    */
-  public static void adopt(RoutingContext context, Session session) {
+  public static void adopt(RoutingContext context, Session session, UserStats usage) {
     User user = HttpAuthenticator.userOf(context);
+    if (session.auth().account() != user) {
+      usage.collect(session, Usage.NONE);
+    }
     session.auth().login(user);
     session.auth().admittedUser = user.name();
     session.requestIds = context.get(IDS);

@@ -84,6 +84,9 @@ final class BatchingIoHandler implements IoHandler {
   @Override
   public void initialize() {
     transport.initialize();
+    if (context != null) {
+      context.worker.context().telemetry().watchCurrentThread(context.worker.watch());
+    }
   }
 
   @Override

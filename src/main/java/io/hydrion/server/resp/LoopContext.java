@@ -127,6 +127,7 @@ final class LoopContext {
   void beginPolling() {
     isPolling = true;
     hasServed = false;
+    worker.watch().idle();
   }
 
   /**
@@ -136,6 +137,7 @@ final class LoopContext {
    */
   boolean mayServe() {
     assert eventLoop.inEventLoop();
+    worker.watch().busy();
     boolean isFirst = !hasServed;
     hasServed = true;
     return isFirst || !clientMemory.isBacklogged();
@@ -153,6 +155,7 @@ final class LoopContext {
     } catch (RuntimeException | Error e) {
       LOG.error("a batch of commands failed", e); // the loop must go on serving
     }
+    worker.watch().busy(); // with sending, and then with the loop's tasks
     if (!unsent.isEmpty()) {
       sendAll();
     }

@@ -84,6 +84,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   private boolean isAccepted;
 
   // The session state with which the other node will run the next command.
+  private String user = "";
   private @Nullable AclRules rules;
   private long sentEpoch;
   private long writer;
@@ -195,11 +196,12 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
       if (isClosed) {
         return false;
       }
-      if (caller.rules() != rules || caller.acks() != acks) {
+      if (caller.rules() != rules || caller.acks() != acks || !caller.user().equals(user)) {
+        user = caller.user();
         rules = caller.rules();
         acks = caller.acks();
         add(
-            impersonate(caller.user(), rules == null ? "" : rules.permissions(), acks),
+            impersonate(user, rules == null ? "" : rules.permissions(), acks),
             1,
             this::checkAccepted);
       }

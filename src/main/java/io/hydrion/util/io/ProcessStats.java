@@ -81,6 +81,15 @@ public final class ProcessStats {
     return sum;
   }
 
+  /** How long the calling thread has waited for a CPU so far; 0 without {@code /proc}. */
+  public static long runQueueNanos() {
+    try {
+      return Long.parseLong(Files.readString(Path.of("/proc/thread-self/schedstat")).split(" ")[1]);
+    } catch (IOException e) {
+      return 0;
+    }
+  }
+
   private static boolean named(Path task, String prefix) {
     try {
       return Files.readString(task.resolve("comm")).startsWith(prefix);
@@ -105,7 +114,7 @@ public final class ProcessStats {
    * Reads the number that follows a field name in a {@code /proc} file. Returns -1 if there is
    * none.
    */
-  private static long field(Path file, String name) {
+  static long field(Path file, String name) {
     try {
       for (String line : Files.readAllLines(file)) {
         if (line.startsWith(name)) {

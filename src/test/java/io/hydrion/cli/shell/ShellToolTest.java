@@ -86,6 +86,38 @@ class ShellToolTest {
   }
 
   @Test
+  void scan_listsTheMatchingKeysOfAllPages() {
+    for (int i = 0; i < 300; i++) {
+      server.client().call("MSET", "é:" + i, "1", "other:" + i, "1");
+    }
+    assertThat(run("", "--scan", "--pattern", "é:*", "--count", "7")).isZero();
+    assertThat(out().lines())
+        .hasSize(300)
+        .doesNotHaveDuplicates()
+        .allMatch(key -> key.startsWith("é:"));
+    assertThat(run("", "--scan", "--count", "0")).isOne();
+    assertThat(err()).contains("ERR syntax error");
+    assertThat(run("", "--scan", "PING")).isNotZero();
+    assertThat(run("", "--pattern", "a", "PING")).isNotZero();
+  }
+
+  @Test
+  void bigkeys_namesTheBiggestKeyOfEachType() {
+    run("MSET a 1 \"b\\n\" 123\nHSET h a 1 b 2\nHSET g a 1\nJSON.SET j $ 1\n");
+    assertThat(run("", "--bigkeys")).isZero();
+    assertThat(out())
+        .contains("Sampled 5 keys", "Biggest string found \"b\\n\" has 3 bytes")
+        .contains("Biggest   hash found \"h\" has 2 fields", "Biggest ReJSON-RL found \"j\"")
+        .contains("2 strings with 4 bytes (40.00% of keys, avg size 2.00)");
+  }
+
+  @Test
+  void latency_printsOneLine_unlessTheOutputIsATerminal() {
+    assertThat(run("", "--latency", "-i", "0.05")).isZero();
+    assertThat(out()).matches("\\d+ \\d+ \\d+\\.\\d\\d [1-9]\\d*\n");
+  }
+
+  @Test
   void argumentThatWasNoText_isRefused() {
     assertThat(run("", "SET", "k", "\ufffd")).isOne();
     assertThat(server.client().get("k")).isNull();

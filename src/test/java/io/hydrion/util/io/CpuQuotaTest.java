@@ -32,6 +32,23 @@ class CpuQuotaTest {
   }
 
   @Test
+  void throttledTime_isThatOfTheGroupWithTheQuota() throws IOException {
+    Path memberships = mount.resolve("memberships");
+    write("memberships", "0::/pod/server");
+    write("pod/server/cpu.stat", "throttled_usec 1");
+    assertThat(CpuQuota.throttledNanos(memberships, mount).getAsLong()).isZero();
+    write("pod/cpu.max", "25000 100000");
+    write("pod/cpu.stat", "nr_throttled 3\nthrottled_usec 7");
+    assertThat(CpuQuota.throttledNanos(memberships, mount).getAsLong()).isEqualTo(7000);
+
+    write("memberships", "2:cpu:/");
+    write("cpu/cpu.cfs_period_us", "100000");
+    write("cpu/cpu.cfs_quota_us", "50000");
+    write("cpu/cpu.stat", "nr_throttled 3\nthrottled_time 9");
+    assertThat(CpuQuota.throttledNanos(memberships, mount).getAsLong()).isEqualTo(9);
+  }
+
+  @Test
   void version1_findsTheGroupOfAContainerAtTheRoot() throws IOException {
     write("memberships", "3:cpuset:/other\n2:cpu,cpuacct:/docker/1");
     write("cpu/cpu.cfs_period_us", "100000");

@@ -62,7 +62,7 @@ final class MessageStream implements LocalConnection.User {
     isResp = "resp2".equalsIgnoreCase(context.request().getHeader("upstash-response-format"));
     connection = HttpClientConnection.of(context.request());
     session = connection.open(this);
-    RequestGuard.adopt(context, session.session());
+    RequestGuard.adopt(context, session.session(), gateway.backend().context().telemetry().users());
     Backend backend = gateway.backend();
     outputGuard =
         new OutputBufferLimiter(

@@ -8,8 +8,6 @@ import io.hydrion.execution.metrics.Metric;
 import io.hydrion.execution.metrics.MetricSink;
 import io.hydrion.execution.metrics.StoreReport;
 import io.hydrion.protocol.RespReader;
-import io.hydrion.protocol.spec.CommandSpec;
-import io.hydrion.protocol.spec.WordArguments;
 import io.hydrion.security.acl.User;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.HttpErrors;
@@ -72,13 +70,15 @@ public final class MetricsRoutes implements Routes {
    * Adds a subcommand unless the user may not run it, so that a scrape is not logged as a denial.
    */
   private boolean addIfAllowed(OutputBuffer commands, User user, String... words) {
-    CommandSpec command =
-        gateway.backend().context().commands().findByOriginalName(words[0] + "|" + words[1]);
-    if (command == null || user.check(command, new WordArguments(List.of(words)), 0) != null) {
+    if (!mayRun(user, words[0] + "|" + words[1])) {
       return false;
     }
     commands.command(words);
     return true;
+  }
+
+  private boolean mayRun(User user, String command) {
+    return user.mayRun(gateway.backend().context().commands(), command, 0);
   }
 
   private PrometheusText ofInfo(User user, @Nullable Object reply) {
@@ -86,7 +86,7 @@ public final class MetricsRoutes implements Routes {
       String why = reply instanceof RespReader.ReplyError error ? error.message() : "ERR no INFO";
       throw new HttpException(HttpErrors.status(why), why);
     }
-    PrometheusText out = new PrometheusText(user);
+    PrometheusText out = new PrometheusText(user, mayRun(user, "acl|users"));
     out.sample(Metric.UP, "1");
     out.sample(Metric.START_TIME_SECONDS, Long.toString(gateway.backend().startMillis() / 1000));
     source.accept(user, out);

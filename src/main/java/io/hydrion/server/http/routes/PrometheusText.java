@@ -21,9 +21,16 @@ final class PrometheusText implements MetricSink {
   private final Set<String> series = new HashSet<>();
 
   private final User reader;
+  private final boolean mayListUsers;
 
-  PrometheusText(User reader) {
+  PrometheusText(User reader, boolean mayListUsers) {
     this.reader = reader;
+    this.mayListUsers = mayListUsers;
+  }
+
+  @Override
+  public boolean mayNameUser(String user) {
+    return mayListUsers || user.equals(reader.name());
   }
 
   @Override
@@ -42,7 +49,7 @@ final class PrometheusText implements MetricSink {
   }
 
   @Override
-  public void totals(MetricFamily metric, long sum, long count, String... labels) {
+  public void totals(MetricFamily metric, Number sum, long count, String... labels) {
     add(metric, "_sum", sum, labels);
     add(metric, "_count", count, labels);
   }
@@ -53,7 +60,7 @@ final class PrometheusText implements MetricSink {
   }
 
   private void add(MetricFamily metric, String suffix, Object value, String... labels) {
-    String family = "redis_" + metric.exportedName();
+    String family = metric.prometheusName();
     StringBuilder text = new StringBuilder(family).append(suffix);
     for (int i = 0; i < labels.length; i += 2) {
       text.append(i == 0 ? '{' : ',').append(labels[i]).append("=\"");

@@ -3,6 +3,8 @@ package io.hydrion.server.http.routes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.server.http.HttpServerFixture;
+import io.hydrion.util.Bytes;
+import java.util.Base64;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -18,8 +20,9 @@ import org.junit.jupiter.api.Timeout;
 class MetricsRoutesTest {
   private static final Pattern SAMPLE =
       Pattern.compile(
-          "(redis_\\w+?)(_sum|_count|_bucket)?"
-              + "(\\{\\w+=\"[^\"\\n]*\"(,\\w+=\"[^\"\\n]*\")*\\})? -?\\d+(\\.\\d+)?(E-?\\d+)?");
+          "((?:redis|jvm)_\\w+?)(_sum|_count|_bucket)?(\\{\\w+=\"([^\"\\\\\\n"
+              + "]|\\\\.)*\"(,\\w+=\"[^\"\\n"
+              + "]*\")*\\})? -?\\d+(\\.\\d+)?(E-?\\d+)?");
 
   /**
    * The metrics that the two redis_exporter dashboards use, except those that only replicas have.
@@ -79,6 +82,29 @@ class MetricsRoutesTest {
           .contains("\nredis_total_system_memory_bytes ")
           .contains("redis_slowlog_length ");
       assertIsWellFormed(response.body());
+    }
+  }
+
+  @Test
+  void metrics_haveTheJvmAndPauses_andTheUsersThatTheReaderMayList() {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      http.server.client().call("ACL", "SETUSER", "m", "on", ">p", "+info");
+      http.server.client().call("ACL", "SETUSER", "é\"}\\", "on", ">p", "+ping");
+      String login = "Basic " + Base64.getEncoder().encodeToString(Bytes.utf8("é\"}\\:p"));
+      http.get("/ping", "authorization", login);
+      http.get("/get/a", "authorization", login);
+
+      String all = http.send(http.request("/metrics")).body();
+      assertThat(all)
+          .contains("\njvm_gc_collection_seconds_count{gc=\"")
+          .contains("\njvm_memory_used_bytes{area=\"heap\"} ")
+          .contains("\nredis_pauses_total{event_name=\"gc-pause\"} 0\n")
+          .contains("\nredis_user_commands_total{user=\"é\\\"}\\\\\"} 1\n")
+          .contains("\nredis_user_errors_total{user=\"é\\\"}\\\\\"} 1\n");
+      assertIsWellFormed(all);
+      assertThat(http.get("/metrics", "authorization", "Basic bTpw"))
+          .contains("redis_user_commands_total{user=\"m\"} 1\n")
+          .doesNotContain("user=\"default", "user=\"é");
     }
   }
 

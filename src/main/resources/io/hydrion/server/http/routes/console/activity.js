@@ -1,10 +1,10 @@
-// Who does what on this node, and with which settings.
+// Who does what, why it was slow, and with which settings.
 import {call, fields, toMap} from './api.js';
 import {contains, preview} from './bytes.js';
 import {ask} from './dialog.js';
 import {count, dateTime, duration, nanos, size} from './format.js';
 import {useLoad, useState} from './hooks.js';
-import {Badge, Card, Empty, html, IconButton, Loaded, Page, Table, Tabs, VERBATIM} from './ui.js';
+import {Badge, Card, Empty, html, IconButton, Loaded, Notice, Page, Table, Tabs, VERBATIM} from './ui.js';
 
 const SECRET = /pass$|secret|masterauth/;
 
@@ -23,6 +23,19 @@ function changeSetting({name, value}) {
   });
 }
 
+/** One section of INFO.SLOW, as far back as the nodes remember. Its notes name the nodes that are missing. */
+const report = (section, needs, columns) => ({
+  needs: `+info.slow ${needs}`, every: 3000,
+  load: async signal => {
+    const reply = toMap(await call(['INFO.SLOW', section, 'ROWS', 'COUNT', 200, 'LAST', 2 ** 31 - 1], {signal}));
+    const rows = reply[section].map(toMap).sort((a, b) => b.time - a.time || 0);
+    return Object.assign(rows, {notes: reply.notes.map(toMap)});
+  },
+  columns: [...columns, {...text('Node', 'node', 'mono tight'), isOptional: true}],
+});
+
+const WHEN = [{...figure('Time', row => 1000 * row.time, dateTime), kind: 'tight'}, figure('Duration', row => 1000 * row.duration_us, nanos)];
+
 const LISTS = {
   clients: {
     title: 'Clients', needs: '+client|list', every: 3000, empty: 'No clients',
@@ -36,13 +49,21 @@ const LISTS = {
     ],
   },
   slow: {
-    title: 'Slow commands', needs: '+slowlog|get', every: 3000, empty: 'No command has taken longer than slowlog-log-slower-than',
-    load: async signal => (await call(['SLOWLOG', 'GET', 200], {signal}))
-      .map(([, time, micros, words, client, name]) => ({time, micros, command: words.join(' '), client, name})),
-    columns: [
-      {...figure('Time', row => 1000 * row.time, dateTime), kind: 'tight'}, figure('Duration', row => 1000 * row.micros, nanos),
-      text('Command', 'command', 'mono'), text('Client', 'client', 'mono tight'), text('Name', 'name'),
-    ],
+    title: 'Slow commands', empty: 'No command has taken longer than slowlog-log-slower-than',
+    ...report('commands', '+slowlog|get', [
+      ...WHEN, text('Command', 'command', 'mono'), text('User', 'user'), text('Client', 'client', 'mono tight'), text('Name', 'name'),
+    ]),
+  },
+  pauses: {
+    title: 'Pauses', empty: 'No pause has been recorded',
+    ...report('pauses', '+latency|latest', [...WHEN, text('Event', 'event', 'mono tight'), text('Cause', 'cause')]),
+  },
+  users: {
+    title: 'Users', empty: 'No user has run a command',
+    ...report('users', '+acl|users', [
+      text('User', 'user'), figure('Commands', row => row.commands, count), figure('CPU time', row => 1000 * row.cpu_us, nanos),
+      figure('Received', row => row.bytes_in, size), figure('Sent', row => row.bytes_out, size), figure('Errors', row => row.errors, count),
+    ]),
   },
   queries: {
     title: 'Running queries', needs: '+table.queries', every: 1000, empty: 'No query is running',
@@ -90,11 +111,12 @@ function List({list: {load, needs, every, empty, columns}}) {
   return html`
     <${Card}>
       <${Loaded} from=${rows} needs=${needs}>${data => html`
+        ${data.notes?.map(({node, note}) => html`<${Notice} tone="warning" title=${preview(node)}>${preview(note, 1000)}<//>`)}
         <div class="toolbar">
           <input type="search" class="wide" data-main aria-label="Filter" placeholder="Filter" ...${VERBATIM} value=${filter} onInput=${({target}) => setFilter(target.value)} />
           <small>${count(data.length)} in all</small>
         </div>
-        <${Table} rows=${data.filter(fits)} columns=${columns} empty=${html`<${Empty} title=${data.length ? 'Nothing matches the filter' : empty} />`} />`}
+        <${Table} rows=${data.filter(fits)} columns=${columns.filter(({isOptional, by}) => !isOptional || data.some(by))} empty=${html`<${Empty} title=${data.length ? 'Nothing matches the filter' : empty} />`} />`}
       <//>
     <//>`;
 }
@@ -103,7 +125,7 @@ export function Activity({route}) {
   const tab = Object.hasOwn(LISTS, route.tab) ? route.tab : 'clients';
   const options = Object.fromEntries(Object.entries(LISTS).map(([name, {title}]) => [name, title]));
   return html`
-    <${Page} title="Activity" about="Clients, slow commands, queries and settings of this node." tools=${html`<${Tabs} name="tab" value=${tab} options=${options} />`}>
+    <${Page} title="Activity" about="Slow commands, pauses and users of all nodes; the rest of this node." tools=${html`<${Tabs} name="tab" value=${tab} options=${options} />`}>
       <${List} key=${tab} list=${LISTS[tab]} />
     <//>`;
 }

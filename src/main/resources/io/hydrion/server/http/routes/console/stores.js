@@ -73,7 +73,7 @@ function HotKeys() {
   const isActive = !!report.data?.['tracking-active'];
   const button = html`<button aria-disabled=${isBusy || isActive || !!report.error} onClick=${run}>${isActive ? 'Measuring…' : `Measure for ${SAMPLE_SECONDS} s`}</button>`;
   return html`
-    <${Card} title="Hot keys of this node, in all stores" tools=${button}>
+    <${Card} title="Hot keys, in all stores" tools=${button}>
       ${error && html`<${Problem} error=${error} needs="+hotkeys" />`}
       <${Loaded} from=${report} needs="+hotkeys">${data => html`
         <${Table} rows=${pairs(data?.['by-cpu-time-us'] ?? [])}
