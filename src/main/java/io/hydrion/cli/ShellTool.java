@@ -1,7 +1,7 @@
 package io.hydrion.cli;
 
 import io.hydrion.cli.shell.BulkPipe;
-import io.hydrion.cli.shell.KeyScan;
+import io.hydrion.cli.shell.KeySurvey;
 import io.hydrion.cli.shell.LatencyProbe;
 import io.hydrion.cli.shell.Prompt;
 import io.hydrion.cli.shell.ReplyPrinter;
@@ -174,8 +174,8 @@ public final class ShellTool extends Tool {
   }
 
   private void scan(ShellSession session, ReplyPrinter printer) throws IOException {
-    KeyScan scan =
-        new KeyScan(
+    KeySurvey scan =
+        new KeySurvey(
             session.connect(),
             printer,
             ShellSession.bytes(Objects.requireNonNullElse(pattern, "*")),

@@ -56,10 +56,13 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 @Timeout(120)
 class LockedShardTest {
-  /** The commands that would end the script, the server, its role, or other connections. */
+  /**
+   * The commands that would end the script, the server, its role or other connections, or sleep.
+   */
   private static final Set<String> DISRUPTIVE =
       Set.of(
           "script|kill",
+          "info.slow",
           "shutdown",
           "replicaof",
           "slaveof",

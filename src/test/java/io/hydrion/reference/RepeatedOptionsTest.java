@@ -108,7 +108,8 @@ class RepeatedOptionsTest {
       if (!reply.startsWith("-")) {
         faults.add(twice.get(i) + " succeeds");
         return;
-      } else if (!reply.equals(call(once.get(i).words()))) {
+      } else if (reply.startsWith("-ERR " + option.token() + " option can only be specified once")
+          || !reply.equals(call(once.get(i).words()))) {
         return;
       }
     }

@@ -57,7 +57,7 @@ public final class CommandSamples {
    * The commands that are not sampled, because they hold up the connection, contact other servers
    * or wait for replicas.
    */
-  private static final Set<String> LEFT_OUT = Set.of("migrate", "wait", "waitaof");
+  private static final Set<String> LEFT_OUT = Set.of("info.slow", "migrate", "wait", "waitaof");
 
   private static final List<String> FILLERS = List.of("a", "1", "0");
 

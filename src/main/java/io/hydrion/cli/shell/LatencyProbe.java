@@ -49,7 +49,7 @@ public final class LatencyProbe {
           return;
         }
       }
-      KeyScan.sleep(PAUSE);
+      KeySurvey.sleep(PAUSE);
     }
   }
 }

@@ -291,8 +291,8 @@ public final class HotKeysCommands {
     number(out, "collection-start-time-unix-ms", report.startMillis());
     number(out, "collection-duration-ms", report.millis());
     if (cpu) {
-      number(out, "total-cpu-time-user-ms", (long) (report.cpuTime().user() * 1000));
-      number(out, "total-cpu-time-sys-ms", (long) (report.cpuTime().system() * 1000));
+      number(out, "total-cpu-time-user-ms", Math.round(report.cpuTime().user() * 1000));
+      number(out, "total-cpu-time-sys-ms", Math.round(report.cpuTime().system() * 1000));
     }
     if (net) {
       number(out, "total-net-bytes", report.sampledBytes());

@@ -15,7 +15,7 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /** {@code --scan} and {@code --bigkeys}, which visit a database's keys with SCAN. */
-public final class KeyScan {
+public final class KeySurvey {
   /** How the size of a type is measured: the command before the key, and the unit of its reply. */
   private record Measure(String command, String unit) {}
 
@@ -51,7 +51,7 @@ public final class KeyScan {
    * @param pattern has one character per byte
    * @param interval the pause after each page
    */
-  public KeyScan(
+  public KeySurvey(
       RespConnection connection,
       ReplyPrinter printer,
       String pattern,
