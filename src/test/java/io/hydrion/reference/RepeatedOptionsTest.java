@@ -108,8 +108,10 @@ class RepeatedOptionsTest {
       if (!reply.startsWith("-")) {
         faults.add(twice.get(i) + " succeeds");
         return;
-      } else if (reply.startsWith("-ERR " + option.token() + " option can only be specified once")
-          || !reply.equals(call(once.get(i).words()))) {
+      } else if (command.name().equals("info.slow")) { // a valid call would take a second
+        assertThat(reply).startsWith("-ERR " + option.token() + " option can only");
+        return;
+      } else if (!reply.equals(call(once.get(i).words()))) {
         return;
       }
     }
