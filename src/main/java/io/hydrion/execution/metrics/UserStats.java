@@ -58,7 +58,7 @@ public final class UserStats {
       user = session.auth().clientUser();
       usage = session.activity().takeUsage(pending);
     }
-    if (usage.equals(Usage.NONE) || user.isEmpty() || session.cluster().isRelayed()) {
+    if (usage.isEmpty() || user.isEmpty() || session.cluster().isRelayed()) {
       return;
     }
     switch (session.peer()) {

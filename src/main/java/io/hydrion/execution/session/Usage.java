@@ -8,6 +8,10 @@ package io.hydrion.execution.session;
 public record Usage(long commands, long nanos, long inputBytes, long outputBytes, long errors) {
   public static final Usage NONE = new Usage(0, 0, 0, 0, 0);
 
+  public boolean isEmpty() {
+    return (commands | nanos | inputBytes | outputBytes | errors) == 0;
+  }
+
   public Usage plus(Usage other) {
     return new Usage(
         commands + other.commands,
