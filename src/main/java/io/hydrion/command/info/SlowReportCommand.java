@@ -87,7 +87,7 @@ public final class SlowReportCommand {
             : (again, to) -> report.writeText(to);
     Cluster cluster = sources.cluster().get();
     if (options.isLocal || cluster == null || cluster.view().topology().nodes().size() < 2) {
-      SlowSearch search = new SlowSearch(sources, request, options, report);
+      SlowSearch search = new SlowSearch(request, options, report);
       request.suspension().awaitQuery(() -> search.run(permit), reply, () -> {}, search::cancel);
       return;
     }

@@ -6,7 +6,6 @@ import io.hydrion.command.key.LargestKeys;
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.metrics.CommandLog;
-import io.hydrion.execution.metrics.InstantaneousMetrics.Counter;
 import io.hydrion.execution.metrics.KeySample;
 import io.hydrion.execution.metrics.LatencyMonitor;
 import io.hydrion.execution.metrics.PauseLog;
@@ -28,12 +27,8 @@ import org.jspecify.annotations.Nullable;
  * command's handler, and runs on a background thread.
  */
 final class SlowSearch {
-  /** About how many commands per second are counted in the sample of hot keys. */
-  private static final int SAMPLED_PER_SECOND = 50_000;
-
   private static final long CANCEL_CHECK_MILLIS = 20;
 
-  private final InfoSources sources;
   private final Telemetry telemetry;
   private final Clock clock;
   private final Options options;
@@ -43,11 +38,10 @@ final class SlowSearch {
   private final @Nullable LargestKeys largest;
   private final CountDownLatch cancelled = new CountDownLatch(1);
 
-  SlowSearch(InfoSources sources, Request request, Options options, SlowReport report) {
-    this.sources = sources;
+  SlowSearch(Request request, Options options, SlowReport report) {
     this.options = options;
     this.report = report;
-    telemetry = sources.context().telemetry();
+    telemetry = request.worker().context().telemetry();
     clock = request.clock();
     reader = request.session().auth().effectiveUser();
     mayName =
@@ -164,8 +158,7 @@ final class SlowSearch {
   }
 
   private void addHotKeys() throws InterruptedException {
-    double perSecond = sources.metrics().perSecond(Counter.COMMANDS);
-    KeySample sample = new KeySample(1 + (int) (perSecond / SAMPLED_PER_SECOND));
+    KeySample sample = new KeySample();
     telemetry.hotKeys().setSample(sample);
     try {
       if (cancelled.await(options.sampleSeconds, TimeUnit.SECONDS)) {

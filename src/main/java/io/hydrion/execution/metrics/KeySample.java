@@ -12,21 +12,21 @@ public final class KeySample {
   /** A key with the estimated number of its commands, and its share of their time. */
   public record Key(int database, byte[] name, long calls, long nanos) {}
 
-  private final int ratio;
+  /** The ratio doubles after this many counted keys, which bounds the cost on a busy server. */
+  private static final int KEYS_PER_RATIO = 10_000;
+
+  /** One in this many commands is counted, with this weight. The others take no lock. */
+  private volatile long ratio = 1;
+
+  private long counted;
 
   /** The keys, each with its database in front. */
   private final HeavyHitters keys = new HeavyHitters();
 
-  /**
-   * @param ratio one in this many commands is counted, so that the others need no lock
-   */
-  public KeySample(int ratio) {
-    this.ratio = ratio;
-  }
-
   /** Counts a command that has run. */
   public void ran(CommandSpec command, Arguments arguments, int database, long elapsedNanos) {
-    if (ThreadLocalRandom.current().nextInt(ratio) != 0) {
+    long weight = ratio;
+    if (ThreadLocalRandom.current().nextLong(weight) != 0) {
       return;
     }
     int[] count = {0};
@@ -39,13 +39,17 @@ public final class KeySample {
             byte[] key = new byte[Integer.BYTES + length];
             Bytes.putInt(key, 0, database);
             System.arraycopy(arguments.bytes(i), arguments.offset(i), key, Integer.BYTES, length);
-            add(key, elapsedNanos / count[0]);
+            add(key, weight, elapsedNanos / count[0]);
           }
         });
   }
 
-  private synchronized void add(byte[] key, long nanos) {
-    keys.add(key, 0, key.length, ratio, ratio * nanos);
+  private synchronized void add(byte[] key, long weight, long nanos) {
+    keys.add(key, 0, key.length, weight, weight * nanos);
+    // One command with very many keys raises the ratio only once.
+    if (weight == ratio && ++counted % KEYS_PER_RATIO == 0) {
+      ratio = 2 * weight;
+    }
   }
 
   /** Returns all tracked keys, the most used first. */
