@@ -1,4 +1,6 @@
 # The image is the release archive on Debian, and takes the commands of the redis and valkey images.
+# It declares no health check: it cannot know a port or a certificate that is set in a file, and Swarm kills unhealthy containers.
+# HTTP stays on loopback, or it would be a way into a server that relies on bind 127.0.0.1.
 # With GPU=yes, as in compose.gpu.yml, it can use a GPU too.
 
 FROM maven:3.9-eclipse-temurin-25 AS archive

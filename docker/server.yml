@@ -1,4 +1,5 @@
 # What the services of all Compose files have in common. They name no image, so Compose builds them, and pulls none.
+# Each setup has a file of its own with the same service names, because docker compose down ignores services that have a profile.
 services:
   server:
     build: ..

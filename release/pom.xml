@@ -4,6 +4,9 @@
 
     mvn -f release install             the library, into the local repository (docs/start/embed.md)
     mvn -f release package -Parchive   target/hydrion-VERSION.tar.gz (docs/start/install.md)
+
+  The archive has a jlink runtime. A native image would have no JIT compiler for Lua, and no plug-ins.
+  All jars are on the class path from the start: adding them at their first use saves only 4 MiB, and needs a private method of the JDK.
 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0"
          xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"

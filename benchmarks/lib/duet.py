@@ -1,7 +1,8 @@
 """Measures the CPU per operation of two builds of Hydrion while both are under load on the same core.
 
 This is duet benchmarking: when a shared host changes its speed, both builds see the same change. Only the ratio
-means something, since each build also disturbs the other's caches."""
+means something, since each build also disturbs the other's caches. Loaded in turns, two builds within 5 % of each
+other varied by 30 % between rounds, so a nightly check of many cases would nearly always fail by chance."""
 import collections
 import contextlib
 import os

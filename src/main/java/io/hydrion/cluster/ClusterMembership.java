@@ -39,6 +39,13 @@ import org.slf4j.LoggerFactory;
 
 /** How this node joins and leaves its cluster, and what it announces about itself. Thread-safe. */
 public final class ClusterMembership {
+  /*
+   * Unlike in Redis, a reset needs the cluster's agreement, because a voter that forgets its log
+   * could vote twice. A hard reset needs none, since the node takes a new ID. A node is not reset
+   * as soon as it is removed, so that clients with an old slot map get MOVED rather than
+   * CLUSTERDOWN.
+   */
+
   private static final Logger LOG = LoggerFactory.getLogger(ClusterMembership.class);
 
   private static final long ANNOUNCE_SECONDS_MAX = 2;

@@ -35,6 +35,9 @@ public final class ClusterStores {
    * reach its append log and its replicas. Keys are deleted only if the topology has a tombstone
    * with their store's ID. A store that is merely missing from the topology is proposed to the
    * cluster instead.
+   *
+   * A missing store must not be deleted, because a voter replays old topologies, and a recovery may
+   * go back to one.
    */
 
   static final long CHECK_MILLIS = 250;

@@ -30,6 +30,10 @@ import org.slf4j.LoggerFactory;
  * a small memory buffer, at the pace of the slowest receiver. Thread-safe.
  */
 final class FullSyncSnapshot {
+  /*
+   * The snapshot normally goes through a file, so that a slow replica does not slow clients.
+   */
+
   private static final Logger LOG = LoggerFactory.getLogger(FullSyncSnapshot.class);
 
   private static final long WAIT_NANOS = 1_000_000;

@@ -50,6 +50,9 @@ public final class Blocking {
    *
    * One task handles all timeouts: it runs at the earliest deadline, but at least ten times a
    * second, since the clock may be set.
+   *
+   * Waking the client's own thread to retry would take two thread switches, and a later command
+   * could overtake it.
    */
   private static final long CHECK_MILLIS_MAX = 100;
 

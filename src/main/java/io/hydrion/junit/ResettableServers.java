@@ -18,6 +18,13 @@ import org.jspecify.annotations.Nullable;
 
 /** The servers of one application under test, and their state after its start-up. Thread-safe. */
 final class ResettableServers {
+  /*
+   * A reset restores a checkpoint, because an application creates its consumer groups and indexes
+   * once, and keeps its listeners connected. These would fail between a FLUSHALL and commands that
+   * recreate the data. A database per test would not do either: the application's connections have
+   * already chosen theirs.
+   */
+
   /** Matches the first Redis URL of a list. The groups capture its login and its database. */
   private static final Pattern URL = Pattern.compile("[\\w+-]+://([^@/]*@)?[^/]*(/\\d+)?");
 

@@ -36,6 +36,11 @@ import org.springframework.util.ReflectionUtils;
  * {@code META-INF/spring.factories}; without Spring, nothing loads it.
  */
 final class SpringSupport implements ContextCustomizerFactory {
+  /*
+   * Spring caches a context with its connections, so the servers must live as long as it does. One
+   * server per JVM would keep classes from having their own directives.
+   */
+
   private static final String BEAN = "hydrionTestDeployment";
   private static final String SERVERS_BEAN = "hydrionTestServers";
   private static final String REDIS = "spring.data.redis.";

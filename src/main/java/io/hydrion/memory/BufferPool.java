@@ -20,6 +20,11 @@ import org.jspecify.annotations.Nullable;
  * short. Thread-safe; shared by the servers of a process, like the heap.
  */
 public final class BufferPool {
+  /*
+   * Arrays that a Lua script or the public API may keep are not pooled: a mistake in counting their
+   * references would give one client another's data.
+   */
+
   /** Arrays shorter than this are not pooled. */
   public static final int POOLED_MIN = 16 * 1024;
 

@@ -14,6 +14,11 @@ import org.jspecify.annotations.Nullable;
  * nothing. Thread-safe; shared by the servers of a process.
  */
 public final class Heap {
+  /*
+   * Allocations are checked beforehand, because an OutOfMemoryError comes only after full
+   * collections, in whichever thread allocates next, perhaps in the middle of a change.
+   */
+
   /**
    * Allocations up to this size skip the check for free heap, since each thread holds only a few at
    * a time.

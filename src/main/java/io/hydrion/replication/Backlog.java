@@ -32,6 +32,9 @@ final class Backlog implements Journal.Reader, AutoCloseable {
    * Writers only ever append to memory. When the backlog far exceeds repl-backlog-size, a dedicated
    * thread spills the oldest blocks to disk. It also reads them back, one block for each reader
    * that needs one. The thread exits when nothing on disk is needed.
+   *
+   * Replicas cannot be served from the append log instead: its bytes differ from the stream's, each
+   * rewrite restarts it, and it is optional.
    */
   private static final Logger LOG = LoggerFactory.getLogger(Backlog.class);
 

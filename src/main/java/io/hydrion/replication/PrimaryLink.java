@@ -38,6 +38,13 @@ import org.slf4j.LoggerFactory;
  * ends. Thread-safe.
  */
 public final class PrimaryLink implements Runnable {
+  /*
+   * A full sync is loaded into a second set of databases, and the two are swapped under all locks.
+   * So readers see all old keys or all new ones, and a broken connection changes nothing. If both
+   * do not fit, only a cache or a cluster node drops the old keys: elsewhere nothing is
+   * quarantined, and Sentinel might promote an empty replica.
+   */
+
   private static final Logger LOG = LoggerFactory.getLogger(PrimaryLink.class);
 
   /** A replica that applies nothing for this long has caught up with its primary. */

@@ -7,6 +7,12 @@ import org.jspecify.annotations.Nullable;
  * for them. Guarded by the shard's lock; the totals may be read without it.
  */
 final class BlessedCounts {
+  /*
+   * A blessing is a bit in the key's record, so it reaches snapshots and the disk tier with the
+   * record. A set of names would need its own copy-on-write, and would stay in memory for cold
+   * keys.
+   */
+
   private final int slots;
 
   /** Two counts per slot: all blessed keys, and those with an expiry. Null until there is one. */

@@ -27,6 +27,9 @@ final class KeyIndex {
    * when all 32 bits match. An element is never 0, since no record has address 0. Removal shifts
    * later elements of the same run back (Knuth, volume 3, section 6.4, algorithm R), so there are
    * no tombstones.
+   *
+   * With a table per slot, a rehash is short, and migrating, counting or dropping a slot scans one
+   * table. The price is one more memory access per key, which prefetching overlaps.
    */
   private static final int LOG_MIN = 2;
   private static final int LOG_MAX = 26;

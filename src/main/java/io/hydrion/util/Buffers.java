@@ -16,7 +16,7 @@ import java.util.Objects;
 public final class Buffers {
   /*
    * A direct buffer's own methods check its memory session, byte order and read-only flag at each
-   * access, which makes commands a sixth to a third slower (decision 3). Where the JVM allows it,
+   * access, which makes commands a sixth to a third slower (decision 8). Where the JVM allows it,
    * only the bounds are checked here. So the caller must keep a direct buffer alive, and writable;
    * slabs are never freed. The accessors have at most 35 bytes of bytecode, so that the JIT
    * compiler inlines them anywhere.

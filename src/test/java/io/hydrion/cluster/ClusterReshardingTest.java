@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Timeout;
 
 /**
  * Tests transactions while nodes join and leave a running cluster. {@code StripesTest} covers
- * changing the number of shards within one node; see decision 126.
+ * changing the number of shards within one node.
  */
 @Timeout(120)
 @Integration

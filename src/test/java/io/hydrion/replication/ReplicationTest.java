@@ -58,7 +58,7 @@ public class ReplicationTest {
 
   /**
    * The commands that create stream consumers. Redis 7.0 cannot load our snapshots if they contain
-   * consumers (decision 177).
+   * consumers.
    */
   private static final List<String> CONSUMING =
       List.of("XREADGROUP", "CREATECONSUMER", "XCLAIM", "XAUTOCLAIM");

@@ -31,6 +31,12 @@ import org.jspecify.annotations.Nullable;
  * server sees the real heap usage, which has no effect with so little data.
  */
 public final class Simulation extends AbstractAppender {
+  /*
+   * A model of a node would miss faults in heartbeats, replication and migration, and with real
+   * threads no seed would repeat a run. Runs are short: many of them try more timings than a few
+   * long ones, and a failure has a short log.
+   */
+
   private static final long RUN_NANOS_MAX = 600_000 * MILLI;
 
   /** Server log messages that show which scenarios the simulation runs have covered. */

@@ -45,6 +45,9 @@ final class QuorumRecovery {
    * Old voters that return together could elect a leader and serve before they hear of that. But a
    * recovery begins only after ABSENCE_LEASES without a leader. So a node that has had no leader
    * for that long, or since its start, asks all nodes for their cluster before it leads.
+   *
+   * Rewriting the voters in the old log would let the old majority outvote the recovery, with two
+   * logs in one term.
    */
   private static final Logger LOG = LoggerFactory.getLogger(QuorumRecovery.class);
 

@@ -24,6 +24,11 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe.
  */
 final class SharedStateSync {
+  /*
+   * The Raft log gets the whole resulting user, with password hashes only. The rules of ACL SETUSER
+   * would contain passwords, and their result depends on each node's files.
+   */
+
   /** How long a change or a start waits for nodes that do not answer. */
   private static final long WAIT_MILLIS = 2000;
 

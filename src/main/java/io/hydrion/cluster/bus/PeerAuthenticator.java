@@ -5,6 +5,15 @@ import org.jspecify.annotations.Nullable;
 /** Decides which peers may use the cluster bus. It is consulted for each new connection. */
 @FunctionalInterface
 public interface PeerAuthenticator {
+  /*
+   * A secret is optional, because existing Redis Cluster configurations have none. Current members
+   * are exempt from ip-allow and ip-deny: a list that omits a voter would go unnoticed until the
+   * next election, and then stop all slots.
+   *
+   * A restored copy has the secret, the IDs and the Raft log of its original. Only cluster-name
+   * tells the two apart, so it is part of the keys of the proofs.
+   */
+
   /**
    * Returns the secret that the peer must prove it knows.
    *

@@ -33,6 +33,12 @@ import org.jspecify.annotations.Nullable;
  * its share, so no more slots move than the shares require.
  */
 public final class Placement {
+  /*
+   * Each virtual node is a slot range, and clients reread all ranges after a redirection. So there
+   * are few of them, and the bound on the load makes the shares even. Plain consistent hashing
+   * would need hundreds per primary.
+   */
+
   /** How many virtual nodes a node of average weight has, and so roughly how many slot ranges. */
   private static final int VIRTUAL_NODES = 8;
 

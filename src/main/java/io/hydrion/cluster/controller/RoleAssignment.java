@@ -19,6 +19,11 @@ import org.jspecify.annotations.Nullable;
 
 /** Decides which nodes are primaries and which are replicas, and forgets nodes that are gone. */
 final class RoleAssignment {
+  /*
+   * Only a node that has been replaced is forgotten, so that an operator can see that a machine is
+   * missing.
+   */
+
   /**
    * A new cluster assigns slots only when no node has joined for the lease period divided by this
    * number.

@@ -7,6 +7,11 @@ import java.util.function.ToLongFunction;
 
 /** The order in which replicas take over from their primary, in a failover or a switchover. */
 public final class Successors {
+  /*
+   * Priority comes before the offset, as in Sentinel, since the loss of any replica that is in sync
+   * is bounded.
+   */
+
   /** Orders nodes as Sentinel does: a lower {@code replica-priority} comes first, but 0 last. */
   static final Comparator<Node> BY_PRIORITY =
       Comparator.<Node, Boolean>comparing(node -> node.info().refusesFailover())

@@ -27,6 +27,11 @@ import org.jspecify.annotations.Nullable;
  * through {@link Externalizable}.
  */
 final class GossipCodec {
+  /*
+   * The library's default is Java serialization, with which the sender chooses the classes that are
+   * created, even behind a filter.
+   */
+
   /** The namespace of all members, which is not sent. */
   static final String NAMESPACE = "default";
 

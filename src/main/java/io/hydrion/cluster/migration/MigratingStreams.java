@@ -13,6 +13,12 @@ import org.jspecify.annotations.Nullable;
  * name. Thread-safe.
  */
 public interface MigratingStreams extends SlotContents {
+  /*
+   * The source keeps a hidden copy of a migrated stream, because reads that began before the
+   * handover still use it. Deleting the stream would keep its versions taken, so it could never
+   * come back. A reset record removes the copy later, also on replicas.
+   */
+
   /** The no-op implementation for a server without an event store. */
   MigratingStreams NONE = new MigratingStreams() {};
 

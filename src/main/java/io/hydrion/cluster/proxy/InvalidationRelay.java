@@ -12,6 +12,12 @@ import java.util.function.Supplier;
  * Thread-safe.
  */
 record InvalidationRelay(Tracking tracking, Supplier<TopologyView> view) implements Feeds.Relay {
+  /*
+   * A proxy node tracks keys for its own clients, and gets the names of all changed keys. The node
+   * that runs a forwarded read cannot track it, because connections between nodes are shared and
+   * short-lived.
+   */
+
   /** Whether the command is CLIENT TRACKING ON. */
   static boolean isNeededBy(Request request) {
     return request.command().fullName().equals("client|tracking") && request.is(2, "on");

@@ -21,6 +21,11 @@ import java.util.UUID;
  * {@code term-7}, because renaming needs no disk space. Thread-safe.
  */
 final class TermGuard {
+  /*
+   * A copy of the vote could not be written just when it is needed. Rejoining as a new voter needs
+   * a majority, and disks of one size fill up together.
+   */
+
   private static final String MARK = "term-";
 
   private final Disk disk;

@@ -78,6 +78,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Collects the state of the server for INFO and for Prometheus. */
 public final class InfoSections {
+  /*
+   * Each value is reported once, for both outputs. Prometheus's client library could not produce
+   * Redis's order and number formats for INFO.
+   */
 
   /** How many keys of each shard are sampled to estimate the average time to live. */
   private static final int TTL_SAMPLES = 4;

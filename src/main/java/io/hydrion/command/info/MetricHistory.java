@@ -18,6 +18,10 @@ import java.util.stream.IntStream;
 
 /** Samples of the main metrics over the last hour, for INFO.HISTORY. Thread-safe. */
 public final class MetricHistory {
+  /*
+   * The samples stay in memory, outside the budget. In keys, they would be replicated and evicted.
+   */
+
   public static final int PERIOD_MILLIS = 2000;
 
   private static final int SAMPLES_MAX = 3_600_000 / PERIOD_MILLIS;

@@ -26,6 +26,12 @@ import org.jspecify.annotations.Nullable;
 
 /** KEYS.TREE: reports key counts and sizes by prefix, one page at a time. */
 public final class KeyTreeCommand {
+  /*
+   * The command is stateless, and the client adds up the pages. So an abandoned scan costs nothing,
+   * and each call has the caller's permissions. Counters per prefix would cost every write, and
+   * could not leave out a user's forbidden keys.
+   */
+
   private static final int LIMIT_MAX = 1000;
   private static final int COUNT_DEFAULT = 50_000;
   private static final int COUNT_MAX = 1_000_000;

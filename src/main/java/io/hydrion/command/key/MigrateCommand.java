@@ -19,6 +19,15 @@ import java.util.function.Supplier;
 
 /** MIGRATE: moves keys to another server. Thread-safe. */
 public final class MigrateCommand {
+  /*
+   * MIGRATE keeps the locks of its keys while it sends them, so a silent target stops their shards
+   * until the timeout. Without the locks, routing, pauses, role changes and other MIGRATEs would
+   * all have to know about keys in transit.
+   *
+   * A server refuses to migrate to itself. If that timed out, as in Redis, the RESTORE would run
+   * afterwards, and with REPLACE could undo another client's write.
+   */
+
   private final Supplier<Network> currentNetwork;
   private final Set<KeyTransfer> running = ConcurrentHashMap.newKeySet();
 

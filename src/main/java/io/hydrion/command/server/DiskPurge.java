@@ -23,6 +23,9 @@ public final class DiskPurge implements AutoCloseable {
    * close the logs' file channels. A running purge may miss later deletions, so callers that arrive
    * meanwhile share the next purge. Each step replaces files atomically; after a failure or a
    * crash, the next purge repeats all steps.
+   *
+   * Files are not overwritten before they are deleted, because SSDs and copy-on-write file systems
+   * would put the zeros elsewhere.
    */
   private static final Logger LOG = LoggerFactory.getLogger(DiskPurge.class);
   private static final String FAILED = "ERR Deleted data may still be on disk: ";

@@ -7,6 +7,11 @@ import io.hydrion.store.stream.StreamProducers.NewId;
 
 /** Propagates changes to consumer groups to the AOF and replicas as deterministic commands. */
 final class StreamEffects {
+  /*
+   * Outcomes are logged rather than commands, because a replaying server may have another clock,
+   * other defaults and other block boundaries.
+   */
+
   private StreamEffects() {}
 
   /** The most bytes that {@link #claim} logs, given the length of key, group and consumer. */

@@ -22,6 +22,12 @@ import java.util.List;
 
 /** Strings with a media type, which {@code /cache} serves over HTTP. */
 public final class CacheCommands {
+  /*
+   * The media type is part of the string's record. A key of its own would show in SCAN, be evicted
+   * alone, and outlive DEL and RENAME. An object value would be refused by GET, and Redis could not
+   * open the file.
+   */
+
   public static final List<CommandDefinition> TABLE =
       List.of(
           row("CACHE.GET", 2, "string", "0.1.0", READONLY | FAST, "key")

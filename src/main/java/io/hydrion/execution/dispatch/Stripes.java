@@ -8,9 +8,15 @@ import io.hydrion.store.Keyspace;
 
 /**
  * Sizes the keyspace's shards and locks. {@code shards-max} sets the fixed number of shards, and
- * {@code shards} the number of lock stripes into which they are grouped (decision 126).
+ * {@code shards} the number of lock stripes into which they are grouped (decision 3).
  */
 public final class Stripes {
+  /*
+   * The number of shards is fixed because moving keys to new ones would need a copy, and could not
+   * run during a snapshot. There are at most 64, because a set of shards is one long everywhere.
+   * Small servers get fewer, since each has its own arenas and snapshot buffer.
+   */
+
   /**
    * The heap size required per shard. Each shard may hold 1 MiB unused, which must remain a small
    * fraction of the memory.

@@ -6,6 +6,11 @@ package io.hydrion.execution.eviction;
  * full. Confined to one thread.
  */
 final class DefragThrottle {
+  /*
+   * Emptying a chunk that is nine tenths full moves nine bytes to free one. Unthrottled, that takes
+   * a tenth of the CPU while clients add TTLs to their keys.
+   */
+
   /** The server counts as busy from this many commands per tick. */
   private static final int BUSY_COMMANDS = 100;
 

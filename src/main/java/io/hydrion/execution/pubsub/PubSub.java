@@ -56,6 +56,10 @@ public final class PubSub {
    * unsubscribed, it would follow the confirmation, and the client would take it for the reply to
    * its next command. So a queued message carries its subscription and is dropped if that has
    * ended; messages queued before the client's commands were read are sent before these run.
+   *
+   * A command's messages and keyspace events are queued before its keys are unlocked, so
+   * subscribers get them in the order of the append log, which Redisson's RLocalCachedMap relies
+   * on.
    */
   private static final int LOCKS = 64;
 

@@ -34,6 +34,10 @@ public final class Tracking implements KeyListener {
    * Reads are recorded, and changes reported, under the lock of the key's shard. So a change either
    * precedes a read or finds the reader in the table. A read forwarded to another node is recorded
    * before it is sent. When a limit is reached, clients get extra invalidations but never miss one.
+   *
+   * A writer's reply waits for the readers' event loops, because clients expect to find the
+   * invalidation of a write that another of their connections has just made. It does not wait for
+   * their sockets, or one slow reader would stop all writers of its keys.
    */
 
   /**

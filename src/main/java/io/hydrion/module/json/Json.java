@@ -5,7 +5,7 @@ import java.nio.ByteBuffer;
 
 /**
  * An immutable JSON value, kept as canonical text: without blanks, and with one spelling for each
- * string and number. A long one is a {@link Rope} of such text (decision 180).
+ * string and number. A long one is a {@link Rope} of such text.
  */
 public sealed interface Json permits FlatJson, LongJson {
   /** How many arrays and objects may be nested in an argument. */

@@ -14,6 +14,9 @@ abstract sealed class Rope {
    * The tree is an AVL tree that is only ever changed by joining [1]. Neighbouring leaves that fit
    * into one are merged, which keeps leaves half full on average, even after deletions.
    *
+   * An object per value would take more memory than the text of most values, and in one array of
+   * text, changing a field would move the whole document.
+   *
    * [1] Blelloch, Ferizovic, Sun: Just Join for Parallel Ordered Sets. SPAA 2016.
    */
 

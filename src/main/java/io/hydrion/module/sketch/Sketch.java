@@ -7,6 +7,12 @@ import java.nio.ByteOrder;
 
 /** The base class of the probabilistic data types. They are mutated in place. */
 public abstract class Sketch implements ObjectValue {
+  /*
+   * A filter cannot be rebuilt without its items, so its hashes and bit positions must be Redis's.
+   * That rules out Guava, DataSketches and Dunning's t-digest. A snapshot copies a changing sketch
+   * whole: its writes are random, so copying by page would soon copy all pages.
+   */
+
   /** The estimated heap size of a sketch in bytes, excluding its arrays. */
   static final int OVERHEAD = 112;
 

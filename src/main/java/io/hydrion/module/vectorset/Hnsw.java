@@ -23,6 +23,9 @@ final class Hnsw {
    *    Neighbours that still have no path between them are then connected.
    * 3. Duplicates of a vector are chained to the first one. As ordinary nodes they would use up
    *    each other's links, and trap every search that reaches them.
+   *
+   * With bidirectional links, a removal knows which nodes to repair, so there are no tombstones,
+   * and Redis can load the graph.
    */
 
   /** The cap on the HNSW parameter M, because removing a node takes time quadratic in M. */

@@ -18,6 +18,9 @@ final class NodeView implements NodeReader, AutoCloseable {
    * The table saves a node's before-image in the view before changing the node. A reader reads the
    * live page first and then checks for a before-image: if there is none, the data it read was
    * unmodified.
+   *
+   * Copy-on-write pages would cost much more, since an insertion changes some 30 nodes in as many
+   * pages. With a read-write lock, a long query would block writers that hold shard locks.
    */
   private record Image(
       Content content, int[] links, int[][] upperLayers, @Nullable Image previousOfLabel) {}

@@ -21,6 +21,11 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe: writing and syncing have a lock each ({@link AppendLog} explains the locks).
  */
 final class LogWriter {
+  /*
+   * On ext4, fdatasync takes about 170 µs after an append, and 100 µs after an overwrite. So while
+   * replies wait for syncs, records overwrite padding at the end of the file.
+   */
+
   /** The size of the array through which large arguments are copied to the file. */
   private static final int PASSING_BYTES = 256 * 1024;
 

@@ -14,6 +14,11 @@ import org.jspecify.annotations.Nullable;
  * @param noOpBytes how many bytes before the offset are commands that change nothing, such as pings
  */
 public record ReplicationOffsetMarker(String id, long offset, int database, long noOpBytes) {
+  /*
+   * An offset in every record would double the log of short commands. The manifest cannot hold it
+   * either, because Redis appends without changing that, and a WAL has none.
+   */
+
   /** The maximum length of the command. */
   static final int LENGTH_MAX = 128;
 

@@ -21,6 +21,9 @@ import java.util.Set;
  * at once.
  */
 public final class RdbFileWriter {
+  /*
+   * The file is synced as it grows, because one final sync occupies a core for 20 to 30 ms.
+   */
 
   /** The auxiliary field with the definition of a named store. It precedes all keys. */
   public static final String STORE_FIELD = "hydrion-store";

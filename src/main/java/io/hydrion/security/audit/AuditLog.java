@@ -26,6 +26,9 @@ public final class AuditLog implements AutoCloseable {
    * Audit records stay queued until they are on disk; a failed write is retried every second.
    * Records that do not fit in the queue are counted, and the count is logged in their place.
    * Records that any client can trigger have a quota, and may fill only half of the queue.
+   *
+   * This is no Log4j appender: an embedded server must not configure its host's logging, and an
+   * appender neither retries nor removes a torn line.
    */
   private static final Logger LOG = LoggerFactory.getLogger(AuditLog.class);
 

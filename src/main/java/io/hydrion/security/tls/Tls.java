@@ -34,6 +34,14 @@ import org.slf4j.LoggerFactory;
  * connections. Nothing of TLS is loaded until a directive asks for it. Thread-safe.
  */
 public final class Tls {
+  /*
+   * Netty's handler stands at the head of every channel, so Vert.x sees plaintext. Its own TLS
+   * would be a second reading of the directives, with handshakes that maxclients does not count.
+   *
+   * A change of the settings or files discards cached sessions, so that none outlives the rule that
+   * admitted it.
+   */
+
   private static final Logger LOG = LoggerFactory.getLogger(Tls.class);
   private static final long WARNING_MILLIS = 60_000;
 

@@ -21,6 +21,13 @@ import org.jspecify.annotations.Nullable;
  * reach: cross-site request forgery and DNS rebinding.
  */
 final class BrowserPolicy {
+  /*
+   * No redis.conf says who may use an HTTP port, so the port has its own http-bind. Only a verified
+   * password lifts the restrictions, because DNS rebinding lets a page send any Authorization
+   * header. Requiring a custom header would break Prometheus and curl, and
+   * Cross-Origin-Resource-Policy only hides the response of a command that has run.
+   */
+
   private static final String FOREIGN_PAGE =
       "DENIED pages of other origins may not use this server: see http-cors-origin";
 

@@ -17,7 +17,7 @@ import java.util.function.UnaryOperator;
  * The event loops of the RESP port, which take new connections round-robin. Thread-safe.
  *
  * <p>Clients on this machine need cores too, so they can be kept to the first few loops. With more
- * busy threads than cores, a reply would wait for a time slice of the scheduler (decision 218).
+ * busy threads than cores, a reply would wait for a time slice of the scheduler (decision 7).
  */
 final class EventLoops extends ClosingEventLoopGroup {
   private final List<EventLoop> localLoops = new ArrayList<>();

@@ -16,6 +16,12 @@ import org.jspecify.annotations.Nullable;
  * the size; only the connection's event loop removes them.
  */
 final class MessageQueue {
+  /*
+   * Subscribers share a large message in a pooled array. With a copy for each, one message of 1 MB
+   * to 400 subscribers exceeds the client limit of a 100 MB cache. A shared direct buffer would not
+   * help: TLS copies it for each subscriber, and a missed release would leak.
+   */
+
   /** A message shared by several subscribers is copied to the socket in chunks of this size. */
   private static final int PIECE_BYTES = 64 * 1024;
 

@@ -40,6 +40,11 @@ import java.util.random.RandomGenerator;
  * <p>{@link HashTableLayout} describes the bytes.
  */
 public abstract class HashTable {
+  /*
+   * Growing by pages means that no insertion rehashes a table. Doubling a table of 10 M cells would
+   * take 100 ms under the shard's lock.
+   */
+
   public static final int ROOT_BYTES = 16;
 
   /**

@@ -19,6 +19,13 @@ import org.jspecify.annotations.Nullable;
  * generation.
  */
 final class AdaptivePolicy implements EvictionPolicy {
+  /*
+   * The constants come from a simulation on the traces web07, web12, orm-busy and two of Zipf's
+   * law. Against sampled LRU, it had 7.8 % fewer misses on average; 5.7 % without the sketch, and
+   * 6.4 % with a count-min sketch of the same size. Queues as in W-TinyLFU or SIEVE would need
+   * links in each key, and a lock.
+   */
+
   private static final int COUNT_BITS = 4;
   private static final int TICK_MASK = BITS_MASK >>> COUNT_BITS;
 

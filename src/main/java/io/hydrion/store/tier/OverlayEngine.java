@@ -18,6 +18,12 @@ import org.jspecify.annotations.Nullable;
  * values itself.
  */
 final class OverlayEngine implements StorageEngine {
+  /*
+   * Deleting a damaged file instead would turn its keys into silent misses, and bring older values
+   * back. Without paranoid_checks, compactions would fail forever, and writers would wait without
+   * an error.
+   */
+
   private final StorageEngine upper;
   private final StorageEngine lower;
 

@@ -45,6 +45,10 @@ import org.rocksdb.WriteOptions;
  * in blob files.
  */
 final class RocksEngine implements StorageEngine {
+  /*
+   * RocksDB's compression has no Brotli, and would come too late for encrypted values.
+   */
+
   private static final int BLOB_MIN = 16 * 1024;
   private static final int MEMTABLES = 6;
 

@@ -31,6 +31,10 @@ final class RankTree {
    * neighbor, or take entries from it; the first leaf only when it is empty.
    * All nodes except the top one have the maximum capacity and
    * at least two children. Blocks for splits are allocated before anything changes.
+   *
+   * A node replaces about six levels of a skip list. Its search is branch-free, and a score changes
+   * in place: with a binary search and a new block for each score, ZADD took 1.33 times Redis's CPU
+   * instead of about half.
    */
   static final int ROOT_BYTES = 8;
 

@@ -25,6 +25,13 @@ import org.jspecify.annotations.Nullable;
  * {@link EncryptionException}.
  */
 public final class EncryptedDisk implements Disk {
+  /*
+   * Logs sync after a few bytes, so frames vary in size. With fixed-size blocks, each sync would
+   * rewrite the last block and endanger acknowledged writes. AES-CTR or XTS in place would detect
+   * no tampering, and CTR would repeat its key stream after a truncation. Plaintext files are not
+   * accepted beside encrypted ones, since they could be forged.
+   */
+
   /**
    * The file name suffix of the temporary copy that {@link #migrate} writes while re-encrypting a
    * file.

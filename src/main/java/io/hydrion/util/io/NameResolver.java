@@ -27,6 +27,11 @@ import java.util.function.Function;
  * for that name meanwhile share it. IP addresses need no lookup. Thread-safe.
  */
 public final class NameResolver {
+  /*
+   * Netty's DNS client would not block, but it ignores the system's other sources of names, such as
+   * those in nsswitch.conf.
+   */
+
   /** How many names may be looked up at once. The lookup of any further name fails at once. */
   static final int LOOKUPS_MAX = 64;
 

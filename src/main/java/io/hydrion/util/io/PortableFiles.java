@@ -25,6 +25,12 @@ import java.util.concurrent.locks.LockSupport;
  * chmod(2). Windows has no modes: there, a new file inherits the access rights of its directory.
  */
 public final class PortableFiles {
+  /*
+   * Windows cannot replace an open file, reuse the name of a deleted file that is still open, or
+   * move a directory with an open file in it. All code keeps to these rules on every system, and
+   * the tests' disks enforce them.
+   */
+
   static final boolean IS_WINDOWS = System.getProperty("os.name").startsWith("Windows");
 
   /** The pauses between attempts double up to this one, so together they take about a second. */

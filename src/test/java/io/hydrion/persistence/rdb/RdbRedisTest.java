@@ -109,7 +109,7 @@ class RdbRedisTest {
     for (String group : List.of("g1", "g2")) {
       redis.call("XGROUP", "CREATE", key, group, "0");
       if (String.join("", redis.call("INFO", "server")).contains("redis_version:7.0.")) {
-        continue; // Redis 7.0 cannot load our files with consumers (decision 177)
+        continue; // Redis 7.0 cannot load our files with consumers
       }
       for (String consumer : List.of("alice", "bob")) {
         String count = Integer.toString(1 + random.nextInt(30));

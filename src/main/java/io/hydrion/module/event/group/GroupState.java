@@ -34,6 +34,10 @@ final class GroupState {
    *
    * The events that a consumer holds are always the first in their stream's queue, and share a
    * lease. So the first event says when the stream may go to another consumer.
+   *
+   * A window of buffered events would fill up with one hot stream, and stop all others. Assigning
+   * streams to consumers by hash would need a membership, and a stream could change hands while it
+   * has events in flight.
    */
 
   /** The most pending events of a group, and the most parked ones. */

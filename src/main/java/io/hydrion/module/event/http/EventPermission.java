@@ -22,6 +22,12 @@ import org.jspecify.annotations.Nullable;
  * allow it.
  */
 enum EventPermission {
+  /*
+   * Appends and reads over HTTP and gRPC call the store directly: a session runs one command at a
+   * time, so a batch of EVENT.APPEND commands could not share a sync. Such requests are therefore
+   * missing from MONITOR, the slow log and the command statistics.
+   */
+
   APPEND("event.append", ""),
   DELETE("event.delete", ""),
   RETAIN("event.retain", ""),

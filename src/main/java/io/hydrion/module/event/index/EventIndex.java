@@ -38,6 +38,9 @@ public final class EventIndex {
    *
    * The whole index can be rebuilt from the events, which happens when a file is missing or
    * damaged.
+   *
+   * One tree covers all segments. With an index file per segment, each lookup would ask one filter
+   * per segment.
    */
 
   /** The number of index files of similar size that triggers merging them into one. */

@@ -26,6 +26,11 @@ import java.util.concurrent.CompletableFuture;
  * Converts between the messages of the gRPC service {@code eventstore.EventStore} and our types.
  */
 public final class EventMessages {
+  /*
+   * AppendMany has its own codec. Protobuf's dynamic messages took more time than the store, and
+   * could build millions of objects before anything counted them.
+   */
+
   /** The maximum gRPC message size: enough for the largest event data plus its text fields. */
   public static final long MESSAGE_MAX = Event.DATA_MAX + (1 << 20);
 

@@ -7,7 +7,7 @@ import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.util.Arrays;
 
-/** Copies event data after checking that the heap has space for it (decision 161). */
+/** Copies event data after checking that the heap has space for it. */
 public final class EventCopies {
 
   private EventCopies() {}

@@ -28,6 +28,11 @@ import java.util.regex.Pattern;
  * versions have no gaps.
  */
 public final class EventRepair implements Closeable {
+  /*
+   * The append log is cut off at its first damage, because later commands depend on earlier ones.
+   * Event streams are independent, so one wrong byte should cost only one event.
+   */
+
   /**
    * The event stream name of a filler record, which prevents lost positions at the end of the event
    * log from being reused.

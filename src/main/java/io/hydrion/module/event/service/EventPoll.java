@@ -16,6 +16,12 @@ import java.util.stream.Stream;
  * events while it waits. Thread-safe.
  */
 public final class EventPoll implements AutoCloseable {
+  /*
+   * Redis's client libraries cannot receive new kinds of pushed messages, but all of them can
+   * repeat a command. The read is not retried on the writer's thread, as for keys, because it may
+   * wait for the disk.
+   */
+
   /**
    * What a client asks for.
    *

@@ -30,6 +30,10 @@ final class CheckpointReader {
    *
    * A migrated record may get the same position in two logs, so its fingerprint identifies only the
    * log of the node that computed it.
+   *
+   * Node IDs and positions alone would skip new events after a failover that has lost some. A
+   * version per stream would put thousands of numbers into each message, and with timestamps, a
+   * slow clock would lose events.
    */
 
   private static final int REMEMBERED_MAX = 1024;

@@ -17,6 +17,12 @@ import java.util.function.ObjLongConsumer;
  * record in the event log raises the floor. Thread-safe.
  */
 public final class Retentions {
+  /*
+   * The floor keeps a node with an outdated retention from erasing events that must be kept. Whole
+   * segments cannot be deleted as in Kafka, because a segment mixes streams with different
+   * retentions.
+   */
+
   /** The data size of a retention record: the maximum count and the maximum age, u64 each. */
   static final int BYTES = 2 * Long.BYTES;
 

@@ -7,7 +7,7 @@
  * order, versions and ids, and writes accepted events through a {@code SegmentWriter}. The {@code
  * EventIndex} finds events by stream and by id. An {@code EventReader} reads pages of events with a
  * {@code RecordCursor}; an {@code EventFeed} delivers them to a subscriber. The {@code Scavenger}
- * compacts segments. Decision 41 explains the file design.
+ * compacts segments. Decision 29 explains the file design.
  */
 @NullMarked
 package io.hydrion.module.event.store;

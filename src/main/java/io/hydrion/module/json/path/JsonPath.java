@@ -15,6 +15,12 @@ import org.jspecify.annotations.Nullable;
  * instances for the root path are thread-safe.
  */
 public final class JsonPath {
+  /*
+   * A short path such as $..*..*..* can ask for any amount of work, so evaluation counts its steps.
+   * A timeout would make results depend on the load, and a JSONPath library needs an object tree
+   * and cannot be bounded.
+   */
+
   /** The maximum length of a path in bytes. */
   public static final int LENGTH_MAX = Json.NAME_MAX;
 

@@ -7,6 +7,12 @@ import java.util.List;
 
 /** JSON documents, as in RedisJSON. */
 public final class JsonModule implements ServerModule {
+  /*
+   * The commands keep Redis's quirks, such as ignoring surplus arguments. A replica or an import
+   * replays what Redis has accepted, so a command that we read differently would be a lost write.
+   * Matches come in Redis's order on every port, although Upstash's tests expect another for $..a.
+   */
+
   @Override
   public String name() {
     return "ReJSON";

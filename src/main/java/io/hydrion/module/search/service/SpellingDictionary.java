@@ -16,6 +16,10 @@ import java.util.stream.Stream;
  * @param terms in ascending order; empty if the dictionary does not exist
  */
 record SpellingDictionary(int database, String name, List<String> terms) {
+  /*
+   * As a hidden key, a dictionary could be evicted, and only one cluster shard would have it.
+   */
+
   private static final String KIND = "FT.DICTADD";
 
   /** The limit for one dictionary. It bounds the time for which a change locks all shards. */

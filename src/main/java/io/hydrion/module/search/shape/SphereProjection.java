@@ -22,6 +22,12 @@ import org.locationtech.jts.geom.Polygon;
  * longitudes continue beyond 180 degrees. StrictMath gives the same vertices on every replica.
  */
 final class SphereProjection {
+  /*
+   * All geometry is computed in a plane, by JTS: a library for the sphere would bring a second set
+   * of rules for boundaries. Edges must be divided, because at 45 degrees north a straight one of
+   * 100 km is 200 m off.
+   */
+
   /** How far a chain may always deviate from its arc: about ten centimetres. */
   private static final double TOLERANCE_DEGREES = 1e-6;
 

@@ -19,6 +19,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Computes an aggregate of each row's window frame. Aggregates whose parts can be combined use a
  * segment tree (Leis et al., VLDB 2015); the others are computed for each frame on its own.
+ *
+ * <p>Subtracting the rows that leave a frame would fail for MIN and MAX, and one large
+ * floating-point number would spoil all later sums.
  */
 final class FrameAggregates {
   /** Window frames are batched into one accumulator until they total this many rows. */

@@ -110,7 +110,8 @@ final class MorselScheduler {
    * Yields the CPU. A parallel query occupies all cores, so an event loop would otherwise wait for
    * a whole OS time slice.
    */
-  // Thread.yield() affects only latency, not correctness; see decision 57.
+  // Thread.yield() affects only latency, not correctness. Beside nonstop queries, it takes the p99
+  // of GET from 3.3 to 0.64 ms, for 4 % fewer queries. Yielding after each batch would cost 26 %.
   private void yieldCpu() {
     if (query.threads() > 1) {
       Thread.yield();

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A NUMERIC expression that is computed in 64 bits. It has exactly the NUMERIC's values, or else it
- * fails as out of range (decision 256).
+ * fails as out of range.
  *
  * @param value an integer or a DECIMAL
  * @param scale the scale that each value has as a NUMERIC. It is a constant unless a CASE or a

@@ -16,7 +16,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Evaluates the SQL regular expression functions with RE2/J, adding the time and memory limits that
- * the library lacks (decision 25).
+ * the library lacks.
+ *
+ * <p>SQL needs groups, which {@code Regex} lacks. Without the limits, {@code
+ * ((a{1000}){1000}){1000}} exhausts a heap of 500 MB in RE2/J 1.8.
  */
 final class RegexCall extends Evaluator {
   /** The maximum length of a regular expression after expanding its counted repetitions. */

@@ -15,6 +15,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Splits a range of a CSV file (RFC 4180, with any line ending) into records and fields, reading it
  * one window at a time.
+ *
+ * <p>A CSV library would not do: we must tell a quoted empty field from a bare one, keep invalid
+ * UTF-8, and count memory.
  */
 final class CsvScanner implements AutoCloseable {
   /** A value that matches no byte, used to disable the delimiter or the quote character. */

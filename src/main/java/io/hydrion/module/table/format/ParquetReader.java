@@ -32,7 +32,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads Apache Parquet files. The Hardwood library parses the metadata; every length is validated
- * before that library allocates memory for it (decision 145).
+ * before that library allocates memory for it.
+ *
+ * <p>Hardwood's own file reader starts threads and allocates whatever a footer announces, and
+ * parquet-java needs Hadoop.
  */
 final class ParquetReader extends TableFile {
   static final String MAGIC = "PAR1";

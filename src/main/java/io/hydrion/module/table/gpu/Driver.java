@@ -5,7 +5,12 @@ import io.hydrion.module.table.gpu.DeviceException.Kind;
 import io.hydrion.util.OptionalDependency;
 import org.jspecify.annotations.Nullable;
 
-/** Loads the CUDA binding on first use, and explains what to install if that fails. */
+/**
+ * Loads the CUDA binding on first use, and explains what to install if that fails.
+ *
+ * <p>The binding is {@code org.bytedeco:cuda}, because {@code java.lang.foreign} would leave Java
+ * 21 without a GPU.
+ */
 final class Driver {
   /**
    * The reason why the CUDA binding failed to load. It is cached because the JVM attempts class

@@ -14,7 +14,16 @@ import java.util.function.BiFunction;
 
 /**
  * Plans the query of a view in SQL dialect 1, which was close to DuckDB's and knew no time zone but
- * UTC (decision 251).
+ * UTC.
+ *
+ * <p>Such a view fails if it needs a DATE or an integer from {@code day + INTERVAL}, FLOOR, ROUND
+ * or SUM; unites numbers and texts; uses a name that the planner made up; or has FORMAT with a
+ * template that is not constant. It differs silently where an exact number is combined with a REAL,
+ * where a float becomes a text without a cast, in JSON paths with a number as a name, and in TRUNC
+ * of a float.
+ *
+ * <p>A change that gives a valid query another answer, or refuses it, needs a new dialect and a
+ * class like this one. Keeping the old planner instead would miss every later fix.
  */
 public final class FirstDialect {
   /** The version of a view that is written in this dialect. */

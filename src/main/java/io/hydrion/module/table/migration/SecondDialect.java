@@ -21,7 +21,7 @@ import java.util.regex.Pattern;
 /**
  * Plans the query of a view in SQL dialect 2, in which computed decimals had 18 digits, averages
  * had those of a double, a quotient had no trailing zeros, a SUM of BIGINT values was an integer,
- * and a SMALLINT was an INTEGER (decision 251).
+ * and a SMALLINT was an INTEGER.
  */
 public final class SecondDialect {
   /** Matches the aggregates that both earlier dialects compute as doubles. */

@@ -30,6 +30,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * Orders adjacent inner joins greedily: it always joins the two subplans with the smallest
  * estimated result (Fegaras, DEXA 1998), and builds the hash table from the smaller of them.
+ *
+ * <p>The order is chosen on each run, from samples. With Calcite's ordering by row counts, TPC-H
+ * query 5 did not finish at scale 1. Maintained statistics would slow writes, and dynamic
+ * programming takes exponential time.
  */
 final class JoinOrder {
   /**

@@ -23,13 +23,16 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A plan whose NUMERIC expressions are computed in 64 bits where possible (decision 256). If it
+ * A plan whose NUMERIC expressions are computed in 64 bits where possible (decision 26). If it
  * fails as out of range, the exact plan has the answer.
  *
  * <p>A column of the exact plan need not be one of the narrow plan. It is an expression over those:
  * a sum is a {@link FixedPoint}, and an average the quotient of a sum and a count. Each operator
  * gets these expressions substituted into its own, so a quotient is computed only where its digits
  * are needed, which is usually for the result.
+ *
+ * <p>The columns' bounds cannot rule out an overflow beforehand: the bound of a sum of products is
+ * far above its value, so large tables would lose this path.
  *
  * @param columns the columns of the exact plan, over those of {@code plan}
  */

@@ -17,7 +17,10 @@ import java.util.function.BiFunction;
 
 /**
  * Decides which {@link Shared} subplans of a plan are computed once, and which are copied to their
- * uses (decision 249). For one run of the optimizer.
+ * uses. For one run of the optimizer.
+ *
+ * <p>Sharing every subplan would make a ROLLUP copy its whole table, and cost lookups their index.
+ * Copying every one would let two uses see different rows.
  */
 final class Sharing {
   /** The maximum number of operators in one copy. It keeps nested copies from multiplying. */

@@ -12,7 +12,7 @@ import java.util.random.RandomGenerator;
 
 /**
  * The port's side of what a transaction keeps on the node with its tables: its changes, and its
- * snapshot (decision 254). A transaction that needs neither sends no additional command.
+ * snapshot. A transaction that needs neither sends no additional command.
  */
 final class PrivateChanges {
   private static final long ID_LIMIT = 1_000_000_000_000_000_000L;

@@ -5,9 +5,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The value of the option TRANSACTION, with which a command runs in an SQL transaction (decision
- * 254). The port counts a transaction's changes, and each command first undoes those after {@code
- * step}. So ROLLBACK TO needs no command, and also undoes a change whose reply was lost.
+ * The value of the option TRANSACTION, with which a command runs in an SQL transaction. The port
+ * counts a transaction's changes, and each command first undoes those after {@code step}. So
+ * ROLLBACK TO needs no command, and also undoes a change whose reply was lost.
  *
  * @param id random, because the port may not notice a failover
  * @param step the number of changes that are in effect

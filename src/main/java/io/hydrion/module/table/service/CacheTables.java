@@ -27,7 +27,7 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
-/** Copies live data into tables (decision 150). */
+/** Copies live data into tables. */
 final class CacheTables {
   private final TableService tables;
 

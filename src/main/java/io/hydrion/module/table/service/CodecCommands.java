@@ -40,7 +40,7 @@ public final class CodecCommands {
 
   /**
    * Parses the DEVICE option. AUTO means the CPU, because copying data to and from the GPU would
-   * cancel most of the gain (decision 56).
+   * cancel most of the gain: the copy of 8 MB takes about 1.7 ms, and saves at most 2.6.
    */
   private static boolean wantsGpu(Request request) {
     if (request.argc() == 3) {

@@ -29,8 +29,10 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The hashes, JSON documents or keys that match a pattern, on a server or in a cluster (decision
- * 150).
+ * The hashes, JSON documents or keys that match a pattern, on a server or in a cluster.
+ *
+ * <p>Keys are read slot by slot, from each slot's current owner. A snapshot would retain every key
+ * that changes, and still not span the cluster.
  */
 final class KeySource implements LiveSource {
   private final Source source;

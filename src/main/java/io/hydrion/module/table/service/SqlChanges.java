@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Runs a TABLE.SQL statement that modifies the table at its first key. The changed rows are
  * computed without locks, from a snapshot of all tables involved, and are recomputed after a
- * conflicting write (decision 148).
+ * conflicting write (decision 25).
  */
 final class SqlChanges {
   private static final int FIRST = 2;

@@ -32,8 +32,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The private changes of an open SQL transaction, on the node that has its tables (decision 254).
- * It holds no lock between commands, and its memory counts as that of queries. Thread-safe: other
+ * The private changes of an open SQL transaction, on the node that has its tables (decision 25). It
+ * holds no lock between commands, and its memory counts as that of queries. Thread-safe: other
  * clients' writes tell it of their changes, and a timer measures it.
  */
 final class SqlTransaction implements Cursors.Cursor {

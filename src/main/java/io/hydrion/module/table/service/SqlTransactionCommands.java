@@ -20,7 +20,7 @@ import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.KeySpec;
 import java.util.List;
 
-/** The commands with which the PostgreSQL port begins and ends SQL transactions (decision 254). */
+/** The commands with which the PostgreSQL port begins and ends SQL transactions. */
 record SqlTransactionCommands(TableService tables) {
   private static final String SINCE = "0.1.0";
   private static final String SYNTAX = "numkeys [key [key ...]] ticket";

@@ -25,15 +25,19 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A saved query, with the columns that it and the relations that it reads had when it was created
- * (decision 245). A relation is a table or a view. The catalog entry is the command {@code
- * TABLE.APPLYVIEW name query "" version I32 relation column type ...}.
+ * A saved query, with the columns that it and the relations that it reads had when it was created.
+ * A relation is a table or a view. The catalog entry is the command {@code TABLE.APPLYVIEW name
+ * query "" version I32 relation column type ...}.
  *
  * <p>The version has the shape of a column of a nameless relation, so builds that know no versions
  * keep it and ignore it. Their own views lack these three words.
+ *
+ * <p>A view is no key, because a key could be evicted, and would have to share a slot with the
+ * view's tables. Its text is never rewritten for a newer dialect, since a wrong guess could not be
+ * undone.
  */
 public record View(CatalogEntry entry) {
-  /** The version is also that of the SQL dialect in which the query is written (decision 251). */
+  /** The version is also that of the SQL dialect in which the query is written. */
   public static final FormatVersion FORMAT = new FormatVersion("SQL view", 3);
 
   /** The version of a view that may be written in dialect 1 or 2. */

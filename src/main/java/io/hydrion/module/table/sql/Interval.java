@@ -24,8 +24,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * An SQL interval, as separate expressions for its months, days and microseconds. Absent parts are
- * null. There is no interval column type, so intervals can be recognized from syntax alone. See
- * decision 152.
+ * null. There is no interval column type, so intervals can be recognized from syntax alone.
+ *
+ * <p>Such a type would have to be known to every encoding, file format and kernel.
  */
 record Interval(@Nullable SqlNode months, @Nullable SqlNode days, @Nullable SqlNode micros) {
   private static final SqlParserPos NOWHERE = SqlParserPos.ZERO;

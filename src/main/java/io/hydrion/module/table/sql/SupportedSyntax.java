@@ -23,7 +23,7 @@ import org.apache.calcite.sql.SqlWithItem;
 /**
  * Rejects SQL syntax that Calcite parses but Hydrion does not implement. The check runs on the
  * syntax tree, because Calcite expands or drops many constructs before producing a plan (decision
- * 152).
+ * 26).
  */
 final class SupportedSyntax {
   /**

@@ -44,8 +44,10 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Infers a file's columns on the client as TABLE.LOAD would, and uploads it in pieces (decision
- * 145). They are collected under a staging key, which expires if the upload is interrupted.
+ * Infers a file's columns on the client as TABLE.LOAD would, and uploads it in pieces. They are
+ * collected under a staging key, which expires if the upload is interrupted.
+ *
+ * <p>Each piece is a valid file, so the server keeps no state of an upload.
  */
 public final class TableUpload {
   /** The size of a batch of decoded rows. */

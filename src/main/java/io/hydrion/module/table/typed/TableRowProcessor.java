@@ -25,7 +25,12 @@ import javax.lang.model.type.TypeKind;
 import javax.lang.model.type.TypeMirror;
 import org.jspecify.annotations.Nullable;
 
-/** Generates the columns, the migration interface and its test for each {@link TableRow}. */
+/**
+ * Generates the columns, the migration interface and its test for each {@link TableRow}.
+ *
+ * <p>Migrations run in the application, so that its versions can share a table. In the server, they
+ * would have to be installed on each node, and replay identically from every log.
+ */
 @SupportedAnnotationTypes({
   "io.hydrion.module.table.typed.TableRow",
   "io.hydrion.module.table.typed.TableRow.Decimal"

@@ -21,6 +21,13 @@ import org.jspecify.annotations.Nullable;
  * linked series is locked on first access.
  */
 final class SeriesLinks implements TimeSeries.Destinations {
+  /*
+   * Two series name each other, and their link counts only while both do. So DEL, expiry, eviction
+   * and MOVE need no second lock. While a server has links between slots, commands that may follow
+   * them lock all shards. Requiring one slot would break programs for a single Redis, and a
+   * transaction could not start over after missing a second lock.
+   */
+
   /**
    * The fixed part of the limit on how many samples compaction rules may reread to recompute their
    * buckets after one change to a time series. The full limit adds a few times the sample count of

@@ -24,6 +24,14 @@ import org.jspecify.annotations.Nullable;
  * commands as the logged-in user.
  */
 public final class ConsoleRoutes implements Routes {
+  /*
+   * The JavaScript modules are served as written, and their libraries come as WebJars, so
+   * contributors need no second toolchain.
+   *
+   * The console has no session: browsers send a cookie to every port of the host, and write
+   * sessionStorage to disk.
+   */
+
   /**
    * The console's Content-Security-Policy. It does not allow {@code 'self'} for scripts and styles,
    * because clients can store such files under /cache.

@@ -16,6 +16,10 @@ import io.vertx.ext.web.handler.HttpException;
  * previews and crawlers send them without anybody's consent.
  */
 final class SafeMethods {
+  /*
+   * The safe commands are an allow-list. Refusing only writes would leave SHUTDOWN, CONFIG SET and
+   * PUBLISH.
+   */
 
   private SafeMethods() {}
 

@@ -16,6 +16,10 @@ public final class Regex {
    * RegexParser compiles the expression to a program in which each instruction is an NFA state. The
    * matcher keeps a list of the states that are active at the current text position, and computes
    * the next position's list from it.
+   *
+   * ARGREP and JSONPath filters run under a shard's lock, and must match as Redis does.
+   * java.util.regex backtracks, so (a*)*b takes exponential time. RE2/J, which SQL uses, has
+   * another syntax, and its \w and \b do not include all letters as RedisJSON's do.
    */
 
   /** Opcode: consumes a byte that is in the character set whose index is in {@link #first}. */

@@ -18,7 +18,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests SQL statements that unmodified Calcite would interpret differently from PostgreSQL and
- * DuckDB (decision 152).
+ * DuckDB (decision 26).
  */
 class DialectTest {
   private static final String TABLES =

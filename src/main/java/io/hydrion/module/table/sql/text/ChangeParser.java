@@ -25,7 +25,12 @@ import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Splits a statement that changes a table into its clauses (decision 148). */
+/**
+ * Splits a statement that changes a table into its clauses.
+ *
+ * <p>Calcite's own INSERT and UPDATE would coerce a VALUES column to one type first, and plan even
+ * constants.
+ */
 final class ChangeParser {
   /** Words that begin a feature of SQL that tables lack, as opposed to a syntax error. */
   private static final Pattern UNSUPPORTED =

@@ -19,7 +19,11 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Literals and parameters follow different typing rules. The rewrite is therefore limited to
  * queries where it cannot change the meaning or fail: a single-table SELECT whose WHERE is an AND
- * of columns compared with values of their own types. See decision 57.
+ * of columns compared with values of their own types.
+ *
+ * <p>Planning each lookup takes about 2,700 µs of CPU, against 29 µs with a shared plan. The
+ * rewrite works on text, because Calcite's parser needs a thread with a large stack, and a lookup
+ * runs on its client's thread.
  */
 public record Parameterized(String text, List<String> parameters) {
   private static final int LENGTH_MAX = 4096;
