@@ -3,6 +3,7 @@ package io.hydrion.config;
 import static io.hydrion.config.DirectiveTypes.bool;
 import static io.hydrion.config.DirectiveTypes.bytes;
 import static io.hydrion.config.DirectiveTypes.choice;
+import static io.hydrion.config.DirectiveTypes.memoryOrPercent;
 import static io.hydrion.config.DirectiveTypes.number;
 import static io.hydrion.config.DirectiveTypes.row;
 import static io.hydrion.config.DirectiveTypes.text;
@@ -54,6 +55,7 @@ final class NewerDirectives {
           count("hotkeys-top-k", 0).accepted(),
           bool("json-auto-create-deep-paths", "no").immutable().accepted(),
           count("maxclients-reserved", 0).accepted(),
+          memoryOrPercent("maxmemory-scripts", -100, Long.MAX_VALUE, 0).accepted(),
           words("priority-subnets", "").accepted(),
           text("repl-compression", "no").accepted(), // a codec in Valkey, a level in Redis
           bool("repl-throttling-enabled", "no").accepted(),
@@ -88,6 +90,7 @@ final class NewerDirectives {
           count("hotkeys-sampling-percentage", 1).stored(),
           count("hotkeys-window-seconds", 1).stored(),
           bool("io-threads-always-active", "no").stored(),
+          words("io-threads-client-types", "all").immutable().stored(),
           bool("json-legacy-rdb-depth-limit", "no").stored(),
           bool("lazyexpire-nested-arbitrary-keys", "yes").stored(),
           count("lookahead", 16).stored(),

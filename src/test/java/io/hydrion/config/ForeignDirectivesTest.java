@@ -130,11 +130,24 @@ class ForeignDirectivesTest {
         "hash-min-template-entries 4",
         "backupdirname backups",
         "bitmap-default-roaring yes",
+        "io-threads-client-types normal replica-compressed",
+        "maxmemory-scripts 100mb",
+        "maxmemory-scripts 5%",
         "off-cpu-tracking yes"
       })
   void documentedDirectives_areAccepted(String line) {
     String[] words = line.split(" ", 2);
     accept(words[0], words[1]);
+  }
+
+  @Test
+  void limitForScripts_causesAWarning_butTuningOfThreadsDoesNot() {
+    Config config =
+        Config.builder()
+            .set("maxmemory-scripts", "5%")
+            .set("io-threads-client-types", "normal")
+            .build();
+    assertThat(config.warnings()).singleElement().asString().contains("maxmemory-scripts");
   }
 
   @Test
