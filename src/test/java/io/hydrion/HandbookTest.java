@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -26,6 +27,7 @@ class HandbookTest {
   private static final Pattern LINK = Pattern.compile("\\]\\((?!https?:)([^)\\s]+)\\)");
   private static final Pattern HEADING = Pattern.compile("(?m)^#+ (.*)");
   private static final Pattern MENTION = Pattern.compile("\\bdocs/[\\w/-]+\\.md");
+  private static final Pattern DECISION = Pattern.compile("[Dd]ecision[\\s*/#]+(\\d+)");
   private static final Pattern EXAMPLE_CLASS =
       Pattern.compile("(?s)```java\n(package example;.*?\nclass (\\w+).*?)```");
 
@@ -90,6 +92,27 @@ class HandbookTest {
           .forEach(missing::add);
     }
     assertThat(missing).isEmpty();
+  }
+
+  @Test
+  void decisions_areNumberedWithoutGaps_andCodeNamesNoOthers() throws IOException {
+    List<Integer> numbers =
+        files(".md", "docs/internals/decisions").stream()
+            .map(page -> page.getFileName().toString())
+            .filter(name -> !name.equals("README.md"))
+            .map(name -> Integer.valueOf(name.split("-", 2)[0]))
+            .sorted()
+            .toList();
+    assertThat(numbers).isEqualTo(IntStream.rangeClosed(1, numbers.size()).boxed().toList());
+    for (Path file : files("", "src/main", "src/test/java", "src/test/compat", "gpu", "hydrion")) {
+      assertThat(
+              DECISION
+                  .matcher(Files.readString(file, StandardCharsets.ISO_8859_1))
+                  .results()
+                  .map(mention -> Integer.valueOf(mention.group(1))))
+          .as("%s", file)
+          .isSubsetOf(numbers);
+    }
   }
 
   /** The examples in a guide are run only if the documentation index lists that guide. */
