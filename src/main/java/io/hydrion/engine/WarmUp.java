@@ -28,6 +28,12 @@ import org.slf4j.LoggerFactory;
  * Thread-safe.
  */
 final class WarmUp implements AutoCloseable {
+  /*
+   * With a single throw-away server, the compilers worked for 1.4 to 2.3 s during ten tests of
+   * redis-benchmark, instead of 0.3 s. Three times as many connections took a third more CPU, and
+   * the compilers still worked beside the first real ones.
+   */
+
   private static final Logger LOG = LoggerFactory.getLogger(WarmUp.class);
 
   /**

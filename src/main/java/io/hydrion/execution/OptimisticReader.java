@@ -16,6 +16,15 @@ import io.hydrion.store.policy.MissRatioCurve;
  * command's handler. Belongs to a worker.
  */
 final class OptimisticReader {
+  /*
+   * A value below 32 KiB is not copied straight to the socket's buffer. That would save under 5 %
+   * of the CPU, and a read without locks must be able to take its reply back.
+   *
+   * To update a key's access time, the reader briefly takes the lock without changing its version.
+   * Collections are not read in this way: on memory that is changing, each of their loops would
+   * need a bound of its own.
+   */
+
   /**
    * The largest reply that is built without locks. A concurrent writer would probably invalidate a
    * longer copy.

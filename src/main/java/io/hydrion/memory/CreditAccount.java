@@ -10,6 +10,11 @@ import java.util.function.LongConsumer;
  * cache line rarely changes. One thread at a time may change an account; any may read it.
  */
 public final class CreditAccount {
+  /*
+   * Accounts belong to shards rather than threads: a thread does not know how much a command will
+   * allocate, and the shard counts that anyway.
+   */
+
   /** The most that an account has charged beyond what it uses, in bytes. */
   public static final int CREDIT_MAX = 2048;
 

@@ -34,6 +34,10 @@ public final class WorkMemory {
    * Arrival order and the cautious limit pay only while the oldest requests end quickly. Otherwise
    * requests are admitted by size, and each second one more is admitted if there is space for it and
    * one copy. A request that would have to wait beyond its deadline is refused.
+   *
+   * Either order alone was measured. In arrival order, a write of 400 KB waited for over a minute
+   * behind 200 stalled writers of 1 MB. When every request that fitted could overtake, the largest
+   * writes starved, although the server took in 80 MB a second.
    */
 
   /**

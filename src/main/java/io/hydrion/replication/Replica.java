@@ -15,6 +15,11 @@ import org.jspecify.annotations.Nullable;
 
 /** A server that receives this one's changes, or is about to. Thread-safe. */
 public final class Replica {
+  /*
+   * Waking the replicas' event loop for each write would cost 20 % more CPU. So writes are
+   * collected for LINGER_NANOS, unless somebody waits for an acknowledgement.
+   */
+
   /** The maximum number of unsent bytes queued on a replica's connection. */
   private static final int PENDING_MAX = 256 * 1024;
 

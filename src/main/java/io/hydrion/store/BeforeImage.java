@@ -18,6 +18,11 @@ import org.jspecify.annotations.Nullable;
  * and closes it.
  */
 public final class BeforeImage {
+  /*
+   * Each 4 KiB page is saved before it is written to. Nearly every operation touches a new chunk,
+   * so saving whole chunks stalled a writer for 557 ms.
+   */
+
   private final int database;
   private final Partition partition;
   private final Entry imageEntry = new Entry();

@@ -30,6 +30,9 @@ final class KeyIndex {
    *
    * With a table per slot, a rehash is short, and migrating, counting or dropping a slot scans one
    * table. The price is one more memory access per key, which prefetching overlaps.
+   *
+   * With one table per shard and 5 million keys, a rehash would move 400,000 elements instead of
+   * 300.
    */
   private static final int LOG_MIN = 2;
   private static final int LOG_MAX = 26;

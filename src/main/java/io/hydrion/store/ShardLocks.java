@@ -25,6 +25,9 @@ public final class ShardLocks {
    * change only while one thread holds all locks, so a thread that holds a shard sees no change. A
    * thread that waited for a replaced lock notices after acquiring it, and retries with the new
    * one.
+   *
+   * A strict queue for each lock would be simpler, but every newcomer would join it, and a hot
+   * shard would then run at the speed of thread switches.
    */
 
   private final Shard[] shards;

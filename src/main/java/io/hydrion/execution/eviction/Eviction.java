@@ -43,6 +43,9 @@ public final class Eviction {
    * Redis's approximation: sample a few keys, keep the best candidates of many samples in a small
    * pool sorted by score, and evict the best. Each worker has its own pool and locks one shard at a
    * time, so threads evict in parallel. A shard that another thread holds for long is passed over.
+   *
+   * Evicting four keys from one shard in a row does not make writes scale better. At a core-to-core
+   * latency of 220 ns, the efficiency of a second thread stayed at 0.6.
    */
 
   /** The clock is read once per this many evictions. */

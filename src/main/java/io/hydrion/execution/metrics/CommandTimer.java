@@ -11,6 +11,9 @@ public final class CommandTimer {
    * timed as a group, called a run, whose time is divided equally among them. A command that can
    * take long, or has long arguments or a long reply, is timed individually. So is every command if
    * a command log or the latency monitor has a threshold that grouped commands could reach.
+   *
+   * A run does not span several clients. That would save 1 % of the CPU, but SLOWLOG would charge
+   * one client for another's time.
    */
   private static final int RUN_MAX = 64;
   private static final int GROUPED_BYTES_MAX = 4096;

@@ -34,6 +34,9 @@ final class QueryScheduler {
    * would fit alone. So once queries hold a quarter of what they could have, one at a time gets a
    * head start, and the others wait before they grow beyond a fair share. The head start is
    * limited, since that query may never end, or may wait for the others.
+   *
+   * Thread.yield between the slices of virtual threads is no substitute. It has no priorities, so a
+   * new query waited for up to four seconds behind two long ones.
    */
   static final long SLICE_NANOS = 2_000_000;
 

@@ -13,6 +13,10 @@ import org.jspecify.annotations.Nullable;
 final class StagingQueue {
   /*
    * Writers push onto a Treiber stack. The draining thread takes the whole stack, and reverses it.
+   *
+   * In a shared ring buffer, a writer that is descheduled between reserving its range and filling
+   * it would stop all others. With only a buffer for each thread, a write could be logged before
+   * one that its client had read.
    */
 
   /** For a longer record, the extra copy would cost more than taking the journal's lock. */

@@ -59,6 +59,8 @@ public final class Snapshot {
    *
    * After a failure, records are still marked as taken, since the next snapshot relies on the
    * marks, but no longer encoded.
+   *
+   * Lower priorities for the snapshot's threads do not help: clients' waits rose to 130 ms.
    */
   private static final Logger LOG = LoggerFactory.getLogger(Snapshot.class);
 

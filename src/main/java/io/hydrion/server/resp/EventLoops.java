@@ -17,9 +17,14 @@ import java.util.function.UnaryOperator;
  * The event loops of the RESP port, which take new connections round-robin. Thread-safe.
  *
  * <p>Clients on this machine need cores too, so they can be kept to the first few loops. With more
- * busy threads than cores, a reply would wait for a time slice of the scheduler (decision 7).
+ * busy threads than cores, a reply would wait for a time slice of the scheduler.
  */
 final class EventLoops extends ClosingEventLoopGroup {
+  /*
+   * With three busy threads on two cores, the p99 was four times Valkey's. Polling for 30 µs before
+   * a loop sleeps gains nothing: 0.94 of Valkey's throughput against 0.92.
+   */
+
   private final List<EventLoop> localLoops = new ArrayList<>();
   private final AtomicInteger localConnections = new AtomicInteger();
   private final UnaryOperator<EventLoop> substitute;

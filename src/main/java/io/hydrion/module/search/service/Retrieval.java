@@ -50,6 +50,8 @@ final class Retrieval {
    * between is matched again, alone and under its lock. If it no longer matches, it is dropped, and
    * the next match takes its place. But if a transaction has changed it and other documents, the
    * query starts over and holds all shards, since it may have read those before the change.
+   *
+   * Simply dropping a changed key would now and then miss a document that is often written.
    */
 
   /** The heap bytes per match kept in the top-N ranking. */
