@@ -32,8 +32,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The private changes of an open SQL transaction, on the node that has its tables (decision 254).
- * It holds no lock between commands, and its memory counts as that of queries. Thread-safe: other
+ * The private changes of an open SQL transaction, on the node that has its tables (decision 25). It
+ * holds no lock between commands, and its memory counts as that of queries. Thread-safe: other
  * clients' writes tell it of their changes, and a timer measures it.
  */
 final class SqlTransaction implements Cursors.Cursor {
@@ -379,13 +379,9 @@ final class SqlTransaction implements Cursors.Cursor {
     Entry name = new Entry().key(key.bytes(), 0, key.bytes().length, keyspace.seed());
     Partition partition = keyspace.shardOfSlot(name.slot()).partition(database);
     Entry record = partition == null ? null : partition.peek(name);
-    return partition != null
-            && record != null
-            && !record.isCold()
-            && record.isObject()
-            && partition.object(record) instanceof TableValue table
-        ? table
-        : null;
+    return partition == null || record == null || record.isCold()
+        ? null
+        : TableValue.in(partition, record);
   }
 
   @Override
