@@ -34,7 +34,7 @@ final class EventFollower implements Closeable {
    * The snapshot's records, in parts that follow their lengths. They wait for its end, because a
    * stream's records before a reset may be incomplete.
    */
-  private final Spool held;
+  private final ByteSpool held;
 
   /** The position of each event stream's last reset in the snapshot. */
   private final Map<ByteKey, Long> resets = new HashMap<>();
@@ -49,7 +49,7 @@ final class EventFollower implements Closeable {
     this.slots = slots;
     this.copiesGroups = copiesGroups;
     batch = new EventBatch(target);
-    held = new Spool(spoolDirectory);
+    held = new ByteSpool(spoolDirectory);
   }
 
   long events() {

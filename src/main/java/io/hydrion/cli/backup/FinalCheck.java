@@ -14,8 +14,8 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Compares what an import's {@link Comparison} of single keys cannot see. None of it takes longer
- * with more keys. Not thread-safe.
+ * Compares what an import's {@link KeyComparison} of single keys cannot see. None of it takes
+ * longer with more keys. Not thread-safe.
  */
 final class FinalCheck {
   /** The fields of a consumer group that each server works out for itself. */

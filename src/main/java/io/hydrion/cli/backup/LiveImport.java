@@ -117,7 +117,7 @@ public final class LiveImport implements Closeable {
         users.update(from, false);
       }
       try (Complete complete =
-          watch(new Switchover(source, shards, check, failure, progress), destination, users)) {
+          watch(new ImportSwitch(source, shards, check, failure, progress), destination, users)) {
         stop();
         destination.stores.finish(complete.to);
         endImportMode(complete.to);
@@ -253,7 +253,7 @@ public final class LiveImport implements Closeable {
   }
 
   /** Reports the progress until the import is due to finish and the target is complete. */
-  private Complete watch(Switchover switchover, Destination destination, ImportedUsers users)
+  private Complete watch(ImportSwitch switchover, Destination destination, ImportedUsers users)
       throws IOException {
     Clock clock = progress.clock();
     boolean hasPrompted = false;
@@ -275,13 +275,13 @@ public final class LiveImport implements Closeable {
       }
       progress.update(
           () -> "Following: %s writes, lag %s bytes".formatted(sum(s -> s.follower.writes()), lag));
-      long idleMillis = clock.monotonicMillis() - Switchover.lastWriteMillis(shards);
+      long idleMillis = clock.monotonicMillis() - ImportSwitch.lastWriteMillis(shards);
       if (!isEndWanted && (options.idleSeconds <= 0 || idleMillis < options.idleSeconds * 1000L)) {
         continue;
       }
       try {
         return attempt(switchover, destination, users);
-      } catch (Switchover.StillWrittenException e) {
+      } catch (ImportSwitch.StillWrittenException e) {
         isEndWanted = false;
         progress.say("Clients still write to the source. Stop them, and press Enter again.");
       } catch (TransferException e) {
@@ -302,7 +302,7 @@ public final class LiveImport implements Closeable {
 
   // ---- finishing
 
-  private Complete attempt(Switchover switchover, Destination destination, ImportedUsers users)
+  private Complete attempt(ImportSwitch switchover, Destination destination, ImportedUsers users)
       throws IOException {
     CommandRouter from = new CommandRouter(source, source.map().requireServed());
     CommandRouter to = destination.newRouter(target.map().requireServed(), client -> {});

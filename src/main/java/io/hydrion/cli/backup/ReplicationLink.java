@@ -26,10 +26,10 @@ final class ReplicationLink implements Closeable {
   record Peer(Member node, NodeClient client, boolean isOfCluster) {}
 
   final BitSet slots;
-  final Spool snapshot;
+  final ByteSpool snapshot;
 
   /** The commands after the snapshot, without a gap across reconnections. */
-  final Spool stream;
+  final ByteSpool stream;
 
   private final Deployment source;
   private final Progress progress;
@@ -55,8 +55,8 @@ final class ReplicationLink implements Closeable {
     this.source = source;
     this.slots = slots;
     this.progress = progress;
-    snapshot = new Spool(spoolDirectory);
-    stream = new Spool(spoolDirectory);
+    snapshot = new ByteSpool(spoolDirectory);
+    stream = new ByteSpool(spoolDirectory);
   }
 
   Peer peer() {

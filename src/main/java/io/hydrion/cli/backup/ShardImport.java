@@ -21,7 +21,7 @@ final class ShardImport implements Closeable {
 
   /** A task for the import's thread. It yields whether all keys have been scanned after it. */
   private record Request(
-      CommandRouter.Handler<Comparison> task, CompletableFuture<Boolean> result) {}
+      CommandRouter.Handler<KeyComparison> task, CompletableFuture<Boolean> result) {}
 
   final ShardFollower follower;
   private final Deployment source;
@@ -30,7 +30,7 @@ final class ShardImport implements Closeable {
   /** Each attempt to switch adds one request, and waits for it. */
   private final BlockingQueue<Request> requests = new LinkedBlockingQueue<>();
 
-  private volatile @Nullable Comparison comparison;
+  private volatile @Nullable KeyComparison comparison;
   private volatile boolean hasCopied;
   private volatile boolean isReady;
   private volatile boolean isClosed;
@@ -47,7 +47,7 @@ final class ShardImport implements Closeable {
     return hasCopied;
   }
 
-  /** See {@link Comparison#isReady}. */
+  /** See {@link KeyComparison#isReady}. */
   boolean isReady() {
     return isReady;
   }
@@ -56,13 +56,13 @@ final class ShardImport implements Closeable {
     return scanned;
   }
 
-  /** The {@link Comparison#uncompared} keys after the last request. */
+  /** The {@link KeyComparison#uncompared} keys after the last request. */
   long uncompared() {
     return uncompared;
   }
 
   /** Runs a task between two steps. It yields false if the keys need another scan. */
-  CompletableFuture<Boolean> request(CommandRouter.Handler<Comparison> task) {
+  CompletableFuture<Boolean> request(CommandRouter.Handler<KeyComparison> task) {
     Request request = new Request(task, new CompletableFuture<>());
     requests.add(request);
     return request.result;
@@ -95,7 +95,7 @@ final class ShardImport implements Closeable {
   }
 
   private void compare() throws IOException {
-    try (Comparison current = new Comparison(source, follower, progress)) {
+    try (KeyComparison current = new KeyComparison(source, follower, progress)) {
       comparison = current;
       current.begin();
       while (!isClosed) {
@@ -112,7 +112,7 @@ final class ShardImport implements Closeable {
     }
   }
 
-  private void serve(Request request, Comparison current) throws IOException {
+  private void serve(Request request, KeyComparison current) throws IOException {
     try {
       request.task.accept(current);
     } catch (RetryException e) {
@@ -125,7 +125,7 @@ final class ShardImport implements Closeable {
     request.result.complete(current.hasScanned());
   }
 
-  private void publish(Comparison current) {
+  private void publish(KeyComparison current) {
     scanned = current.scanned();
     isReady = current.isReady();
   }
@@ -134,7 +134,7 @@ final class ShardImport implements Closeable {
   public void close() {
     isClosed = true;
     follower.close();
-    Comparison current = comparison;
+    KeyComparison current = comparison;
     if (current != null) {
       current.close();
     }

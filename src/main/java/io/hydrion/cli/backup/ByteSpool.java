@@ -23,7 +23,7 @@ import javax.crypto.spec.IvParameterSpec;
  * deleted once it has been read, or when the process ends. The bytes are encrypted with a key that
  * is only in memory, since the servers may encrypt their own files. Thread-safe.
  */
-final class Spool implements Disk.Input {
+final class ByteSpool implements Disk.Input {
   private final Path directory;
   private final int fileBytes;
   private final Cipher encryption;
@@ -34,11 +34,11 @@ final class Spool implements Disk.Input {
   private boolean hasEnded;
   private boolean isClosed;
 
-  Spool(Path directory) {
+  ByteSpool(Path directory) {
     this(directory, 64 << 20);
   }
 
-  Spool(Path directory, int fileBytes) {
+  ByteSpool(Path directory, int fileBytes) {
     this.directory = directory;
     this.fileBytes = fileBytes;
     try {

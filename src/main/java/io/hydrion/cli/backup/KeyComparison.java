@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * drives that primary's {@link ShardFollower}, and throws if a key differs. Belongs to the
  * follower's thread, but any thread may close it.
  */
-final class Comparison implements Closeable {
+final class KeyComparison implements Closeable {
   /*
    * A scan compares each key once, and each key that is written later is compared again. To compare
    * a page of keys, we read them on the source, advance the follower to the source's replication
@@ -94,7 +94,8 @@ final class Comparison implements Closeable {
   /** Null until a client sends a VADD, because MONITOR slows the source down. */
   private volatile @Nullable VectorUpdates vectors;
 
-  Comparison(Deployment deployment, ShardFollower follower, Progress progress) throws IOException {
+  KeyComparison(Deployment deployment, ShardFollower follower, Progress progress)
+      throws IOException {
     this.deployment = deployment;
     this.follower = follower;
     this.progress = progress;

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * Finds the moment at which an import's target is a complete copy: the source gets no writes, and
  * the last ones have been replayed and compared. Not thread-safe.
  */
-final class Switchover {
+final class ImportSwitch {
   /** How long the changed keys may be compared before the pause, and during it. */
   private static final long PREPARE_MILLIS = 2000;
 
@@ -51,7 +51,7 @@ final class Switchover {
   /**
    * @param failure completes when a thread of the import has failed
    */
-  Switchover(
+  ImportSwitch(
       Deployment source,
       List<ShardImport> shards,
       FinalCheck check,
@@ -113,7 +113,7 @@ final class Switchover {
     surplus.values().removeIf(count -> Math.abs(count) <= tolerance);
     if (!surplus.isEmpty() && !surplus.equals(explainedSurplus)) {
       explainedSurplus = surplus;
-      request(Comparison::scanBothSides, PAUSED_TIMEOUT_MILLIS);
+      request(KeyComparison::scanBothSides, PAUSED_TIMEOUT_MILLIS);
       throw new RetryException("the numbers of keys differ, so all are compared again");
     }
     return keys.values().stream().mapToLong(Long::longValue).sum();
@@ -157,7 +157,7 @@ final class Switchover {
   }
 
   /** Runs a task for all shards at once; returns whether all of them have scanned their keys. */
-  private boolean request(CommandRouter.Handler<Comparison> task, long timeoutMillis)
+  private boolean request(CommandRouter.Handler<KeyComparison> task, long timeoutMillis)
       throws IOException {
     List<CompletableFuture<Boolean>> results =
         shards.stream().map(shard -> shard.request(task)).toList();

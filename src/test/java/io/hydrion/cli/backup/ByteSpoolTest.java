@@ -10,7 +10,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class SpoolTest {
+class ByteSpoolTest {
   @TempDir Path directory;
 
   @Test
@@ -20,7 +20,7 @@ class SpoolTest {
     random.nextBytes(all);
     ByteArrayOutputStream read = new ByteArrayOutputStream();
     byte[] part = new byte[300];
-    try (Spool spool = new Spool(directory, 100)) {
+    try (ByteSpool spool = new ByteSpool(directory, 100)) {
       assertThat(spool.await(1)).isFalse();
       for (int at = 0, n; at < all.length; at += n) {
         n = Math.min(1 + random.nextInt(250), all.length - at);
@@ -38,7 +38,7 @@ class SpoolTest {
 
   @Test
   void folderThatCannotBeWritten_isNamed() {
-    try (Spool spool = new Spool(directory.resolve("missing"))) {
+    try (ByteSpool spool = new ByteSpool(directory.resolve("missing"))) {
       assertThatThrownBy(() -> spool.write(new byte[1], 0, 1))
           .hasMessageContainingAll("missing", "--spool-dir");
     }
