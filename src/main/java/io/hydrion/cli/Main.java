@@ -80,7 +80,11 @@ public final class Main {
       System.exit(serve.run());
     }
     try {
-      System.exit(execute(commandLine(serve), words));
+      // Reading the options of all tools would take longer than loading a small file.
+      System.exit(
+          words.getFirst().equals("table")
+              ? run(new TableTool(System.out, System.err, System.in), options)
+              : execute(commandLine(serve), words));
     } catch (ConfigException e) { // the file with the tools' default password is unusable
       System.err.println(e.getMessage());
       System.exit(1);

@@ -5,8 +5,11 @@ import io.hydrion.execution.session.DatabaseKey;
 import io.hydrion.execution.session.InternalSession;
 import io.hydrion.execution.session.QueuedCommand;
 import io.hydrion.memory.NoMemoryException;
+import io.hydrion.memory.Span;
+import io.hydrion.protocol.LargeArgument;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.ByteKey;
+import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
@@ -309,16 +312,30 @@ public final class Suspension {
     return waits && wait == null && work == null && !retried;
   }
 
+  /** An argument that stays valid until {@link #release} is called, once. */
+  public record Retained(ByteBuffer bytes, @Nullable Span span) {
+    public void release() {
+      if (span != null) {
+        span.release();
+      }
+    }
+  }
+
   /**
-   * Returns an argument that stays valid for the task of {@link #await}, which must not modify it.
-   * It is a view into the copy of the command that is kept while the client waits.
+   * Keeps an argument for the task of {@link #await}, which must not modify it. A large one stays
+   * in its span, and is empty when the command continues. Any other is a view into the copy of the
+   * command that is kept while the client waits.
    *
    * @throws NoMemoryException when there is no memory for the copy
    */
-  public ByteBuffer retain(int i) {
-    QueuedCommand copy = request.queue();
+  public Retained retain(int i) {
+    LargeArgument large = request.largeArgument(i);
+    QueuedCommand copy = request.queue(at -> at == i && large != null ? Bytes.EMPTY : null);
     retained = copy;
-    return ByteBuffer.wrap(copy.bytes()).slice(copy.offsets()[i], request.length(i));
+    return large != null
+        ? new Retained(large.bytes().slice(), large.span().retain())
+        : new Retained(
+            ByteBuffer.wrap(copy.bytes()).slice(copy.offsets()[i], request.length(i)), null);
   }
 
   /** Returns the copy of the command made by {@link #retain}, or null if there is none. */

@@ -198,6 +198,11 @@ public final class Heap {
     return BufferPool.idleBytes() + sum(MemoryBudget::heapBytes);
   }
 
+  /** Returns {@link #heldBytes} plus what running queries have reserved. */
+  static long neededBytes() {
+    return heldBytes() + sum(budget -> budget.work().reservedBytes(MemoryBudget.Part.QUERIES));
+  }
+
   /** Returns {@link #heldBytes} plus the work-memory in use. */
   static long countedBytes() {
     return heldBytes() + sum(budget -> budget.work().used());

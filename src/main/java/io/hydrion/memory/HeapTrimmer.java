@@ -173,7 +173,8 @@ public final class HeapTrimmer {
   }
 
   private static synchronized void trimIfWorthIt() {
-    long held = Heap.heldBytes();
+    // What a query holds is no garbage. Shrinking the heap would only make it grow again.
+    long held = Heap.neededBytes();
     long excess = Runtime.getRuntime().totalMemory() - held;
     long usual = USUAL_BYTES + held / 3;
     // Slowly lower the baseline against which heap overhead is compared, so that memory that
@@ -183,7 +184,7 @@ public final class HeapTrimmer {
         (excess - level) / (SLACK_BYTES + held / 32) + (isRequested ? TIME_SHARE / 4 : 0);
     if (urgency > 0 && System.nanoTime() - endNanos >= TIME_SHARE * durationNanos / urgency) {
       collect();
-      awaitMixedCollections(() -> Heap.usedBytes() - Heap.heldBytes() < usual);
+      awaitMixedCollections(() -> Heap.usedBytes() - Heap.neededBytes() < usual);
     }
   }
 }

@@ -5,6 +5,7 @@ import io.hydrion.util.io.Network;
 import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;
+import java.io.InputStream;
 import java.util.Arrays;
 
 /**
@@ -56,6 +57,22 @@ public final class RespClient implements Closeable {
     commands.raw(NEWLINE);
     flush();
     link.write(a, 0, length);
+    commands.raw(NEWLINE);
+  }
+
+  /** Adds an argument of this many bytes from a stream, without holding it in memory. */
+  public void argument(InputStream in, long length) throws IOException {
+    commands.raw(Bytes.of("$" + length));
+    commands.raw(NEWLINE);
+    flush();
+    byte[] buffer = new byte[4 * CHUNK];
+    for (long left = length; left > 0; left -= buffer.length) {
+      int n = (int) Math.min(left, buffer.length);
+      if (in.readNBytes(buffer, 0, n) < n) {
+        throw new EOFException("the argument ends too early");
+      }
+      link.write(buffer, 0, n);
+    }
     commands.raw(NEWLINE);
   }
 

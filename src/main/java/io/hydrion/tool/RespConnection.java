@@ -16,9 +16,11 @@ import io.netty.handler.codec.redis.FixedRedisMessagePool;
 import io.netty.handler.codec.redis.RedisDecoder;
 import java.io.EOFException;
 import java.io.IOException;
+import java.io.InputStream;
 import java.net.ProtocolException;
 import java.net.SocketTimeoutException;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -50,6 +52,9 @@ public final class RespConnection implements AutoCloseable {
   private final byte[] input = new byte[64 * 1024];
   private long repliedNanos = System.nanoTime();
   private int unanswered;
+
+  /** An argument that is read while it is sent, and again if the command is redirected. */
+  public record Streamed(long length, Supplier<InputStream> bytes) {}
 
   /**
    * @param isReplaced polled while the server is silent; returns true if a failover has replaced
@@ -151,8 +156,8 @@ public final class RespConnection implements AutoCloseable {
   }
 
   /**
-   * Buffers a command. Arguments may be byte arrays, RDB payloads, or strings with one character
-   * per byte.
+   * Buffers a command. Arguments may be byte arrays, RDB payloads, {@link Streamed}, or strings
+   * with one character per byte.
    */
   public void send(Object... words) throws IOException {
     wire.command(words.length);
@@ -160,6 +165,7 @@ public final class RespConnection implements AutoCloseable {
       switch (word) {
         case byte[] bytes -> wire.argument(bytes);
         case RdbOutput payload -> wire.argument(payload.array(), payload.size());
+        case Streamed large -> wire.argument(large.bytes.get(), large.length);
         default -> wire.argument(word.toString());
       }
     }

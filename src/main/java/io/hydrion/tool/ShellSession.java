@@ -5,6 +5,7 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Network;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -49,7 +50,8 @@ public final class ShellSession implements AutoCloseable {
   }
 
   /** Runs a command that may have a last argument of many bytes, which is not copied. */
-  public Object execute(List<String> words, byte @Nullable [] last) throws IOException {
+  public Object execute(List<String> words, RespConnection.@Nullable Streamed last)
+      throws IOException {
     List<?> all = last == null ? words : Stream.concat(words.stream(), Stream.of(last)).toList();
     Object reply = exchange(all);
     // Do not follow redirects after MULTI or WATCH: on another node, the command would run outside
@@ -153,8 +155,8 @@ public final class ShellSession implements AutoCloseable {
     try {
       open().send(words.toArray());
       open().flush();
-    } catch (IOException e) {
-      close();
+    } catch (IOException | UncheckedIOException e) {
+      close(); // the server may have a part of the command
       throw e;
     }
     return receive();

@@ -242,7 +242,7 @@ public final class ColumnBuilder {
   }
 
   /** Reserves space for more rows. */
-  private void reserve(int rows) {
+  public void reserve(int rows) {
     boolean strings = type.storage() == Type.Storage.BYTES;
     long needed = (long) size + rows + (strings ? 1 : 0);
     int old = capacity();

@@ -10,6 +10,7 @@ import io.hydrion.module.table.data.StringTable;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
+import io.hydrion.util.Bytes;
 import java.util.Arrays;
 import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
@@ -117,13 +118,29 @@ record StringSegment(
         coded || pool.size() == size, "a column has too few or too many strings");
     int lowest = -1;
     int highest = -1;
+    long lowPrefix = Long.MAX_VALUE;
+    long highPrefix = Long.MIN_VALUE;
     for (int i = 0; i < pool.size(); i++) {
-      if (coded || !NullBits.get(nulls, i)) {
+      long prefix = prefix(pool, i);
+      if ((prefix <= lowPrefix || prefix >= highPrefix) && (coded || !NullBits.get(nulls, i))) {
         lowest = lowest < 0 || pool.compare(i, pool, lowest) < 0 ? i : lowest;
         highest = highest < 0 || pool.compare(i, pool, highest) > 0 ? i : highest;
+        lowPrefix = Math.min(lowPrefix, prefix);
+        highPrefix = Math.max(highPrefix, prefix);
       }
     }
     return new StringSegment(type, size, pool, codes, nulls, lowest, highest);
+  }
+
+  /** Returns the first seven bytes of a string as a number, which never reverses their order. */
+  private static long prefix(StringPool pool, int entry) {
+    int start = pool.start(entry);
+    int length = pool.length(entry);
+    long word =
+        start + Long.BYTES <= pool.bytes().length
+            ? Bytes.getLong(pool.bytes(), start)
+            : Bytes.getLong(Arrays.copyOfRange(pool.bytes(), start, start + Long.BYTES), 0);
+    return Long.reverseBytes(word & ~(-1L << (Byte.SIZE * Math.min(length, 7)))) >>> Byte.SIZE;
   }
 
   /** Copies the strings of all rows into arrays without spare capacity. */

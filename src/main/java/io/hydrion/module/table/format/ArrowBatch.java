@@ -77,10 +77,9 @@ final class ArrowBatch {
       data =
           length == NOT_COMPRESSED
               ? data.slice()
-              : ByteBuffer.wrap(
-                  length == 0
-                      ? Bytes.EMPTY
-                      : compression.decompress(data, length, body.memory, body.memory::check));
+              : length == 0
+                  ? ByteBuffer.wrap(Bytes.EMPTY)
+                  : compression.decompress(data, length, body.memory, body.memory::allocate);
     }
     TableException.checkFormat(data.capacity() >= bytes, "an Arrow column is too short");
     return data.order(ByteOrder.LITTLE_ENDIAN);

@@ -1,32 +1,45 @@
 package io.hydrion.module.table.format;
 
+import io.hydrion.memory.Heap;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.util.Bytes;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.function.IntFunction;
 
 /** Random access to the bytes of a file. Thread-safe. */
 public interface ByteSource {
   long length();
 
-  /**
-   * Reads a range that is known to lie within the file. The result is backed by an array that must
-   * not be modified.
-   */
-  ByteBuffer readInside(long offset, int length);
+  /** Copies a range that is known to lie within the file to a buffer's position. */
+  void copy(long offset, int length, ByteBuffer to);
+
+  /** Like {@link #read(long, long, IntFunction)}, for a range that lies within the file. */
+  default ByteBuffer readInside(long offset, int length, IntFunction<byte[]> arrays) {
+    ByteBuffer bytes = ByteBuffer.wrap(arrays.apply(length)).slice(0, length);
+    copy(offset, length, bytes);
+    return bytes.flip();
+  }
+
+  /** Reads a range into a new array, unless the file is on the heap. */
+  default ByteBuffer read(long offset, long length) {
+    return read(offset, length, Heap::newBytes);
+  }
 
   /**
-   * Reads a range as a little-endian buffer. The offset and length are validated, because they come
-   * from the untrusted file.
+   * Reads a range as a little-endian buffer, whose array must not be modified. The offset and
+   * length are validated, because they come from the untrusted file.
+   *
+   * @param arrays returns an array of at least the given length, if the range has to be copied
    */
-  default ByteBuffer read(long offset, long length) {
+  default ByteBuffer read(long offset, long length, IntFunction<byte[]> arrays) {
     TableException.checkFormat(
         offset >= 0 && length >= 0 && length <= length() - offset,
         "the file ends too early, or is damaged");
     TableException.checkFormat(
         length <= Compression.BYTES_MAX, "the file has a block of more than 1 GiB");
-    return readInside(offset, (int) length).order(ByteOrder.LITTLE_ENDIAN);
+    return readInside(offset, (int) length, arrays).order(ByteOrder.LITTLE_ENDIAN);
   }
 
   /**
@@ -39,11 +52,6 @@ public interface ByteSource {
         && read(offset, magic.length()).equals(ByteBuffer.wrap(Bytes.of(magic)));
   }
 
-  /** Copies a range that is known to lie within the file to a buffer's position. */
-  default void copy(long offset, int length, ByteBuffer to) {
-    to.put(readInside(offset, length));
-  }
-
   /** Returns a stream of the bytes from an offset on. */
   default InputStream stream(long offset) {
     return new InputStream() {
@@ -51,7 +59,7 @@ public interface ByteSource {
 
       @Override
       public int read() {
-        return available() == 0 ? -1 : readInside(position++, 1).get() & 0xff;
+        return available() == 0 ? -1 : ByteSource.this.read(position++, 1).get() & 0xff;
       }
 
       @Override
@@ -69,11 +77,26 @@ public interface ByteSource {
     };
   }
 
+  /** Returns a view of a range that is known to lie within the file. */
+  default ByteSource slice(long start, long size) {
+    return new ByteSource() {
+      @Override
+      public long length() {
+        return size;
+      }
+
+      @Override
+      public void copy(long offset, int length, ByteBuffer to) {
+        ByteSource.this.copy(start + offset, length, to);
+      }
+    };
+  }
+
   static ByteSource of(byte[] bytes) {
     return of(ByteBuffer.wrap(bytes));
   }
 
-  /** Creates a source over the whole of an array-backed buffer. */
+  /** Creates a source over the whole of a buffer. */
   static ByteSource of(ByteBuffer bytes) {
     return new ByteSource() {
       @Override
@@ -82,8 +105,15 @@ public interface ByteSource {
       }
 
       @Override
-      public ByteBuffer readInside(long offset, int length) {
-        return bytes.slice((int) offset, length);
+      public void copy(long offset, int length, ByteBuffer to) {
+        to.put(bytes.slice((int) offset, length));
+      }
+
+      @Override
+      public ByteBuffer readInside(long offset, int length, IntFunction<byte[]> arrays) {
+        return bytes.hasArray()
+            ? bytes.slice((int) offset, length)
+            : ByteSource.super.readInside(offset, length, arrays);
       }
     };
   }

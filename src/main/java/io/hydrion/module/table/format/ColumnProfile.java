@@ -1,5 +1,7 @@
 package io.hydrion.module.table.format;
 
+import static io.hydrion.module.table.format.PlainValues.skipDigits;
+
 import io.hydrion.module.table.data.DatePattern;
 import io.hydrion.module.table.data.Decimals;
 import io.hydrion.module.table.data.ParsedTime;
@@ -185,18 +187,6 @@ final class ColumnProfile {
 
   static boolean isNotFinite(CsvScanner.Value value) {
     return NOT_FINITE.contains(Bytes.lower(value.text()));
-  }
-
-  static int skipDigits(byte[] text, int start, int end) {
-    int at = start;
-    while (at < end && isDigit(text[at])) {
-      at++;
-    }
-    return at;
-  }
-
-  private static boolean isDigit(byte b) {
-    return b >= '0' && b <= '9';
   }
 
   List<DatePattern> patterns() {

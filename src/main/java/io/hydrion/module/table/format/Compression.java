@@ -8,6 +8,8 @@ import io.hydrion.util.OptionalDependency;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.function.IntFunction;
 import java.util.zip.GZIPInputStream;
 import net.jpountz.lz4.LZ4Exception;
 import net.jpountz.lz4.LZ4Factory;
@@ -41,16 +43,20 @@ enum Compression {
 
   private static final long LZ4_RATIO_MAX = 255;
 
-  /** Decompresses a block, which must have the announced size. The caller releases the memory. */
-  byte[] decompress(ByteBuffer block, long size, Budget memory, Runnable check) {
+  /**
+   * Decompresses a block, which must have the announced size. The caller releases the memory.
+   *
+   * @param arrays reserves and returns an array of at least the given length
+   */
+  ByteBuffer decompress(ByteBuffer block, long size, Budget memory, IntFunction<byte[]> arrays) {
     if (size < 0 || size > DECOMPRESSED_MAX) {
       throw TableException.format(
           "a compressed block announces %d bytes; this heap allows %d", size, DECOMPRESSED_MAX);
     }
     Budget passing = memory.child();
-    byte[] bytes;
     try {
-      bytes = decode(block, (int) size, passing, check);
+      byte[] bytes = decode(block, (int) size, passing, arrays);
+      return ByteBuffer.wrap(bytes).slice(0, (int) size).order(ByteOrder.LITTLE_ENDIAN);
     } catch (IOException e) {
       throw TableException.format(
           "a block of %s is damaged, or does not have the %d bytes that it announces", this, size);
@@ -61,23 +67,21 @@ enum Compression {
     } finally {
       passing.releaseAll();
     }
-    memory.reserve(size);
-    return bytes;
   }
 
-  private byte[] decode(ByteBuffer block, int size, Budget memory, Runnable check)
+  private byte[] decode(ByteBuffer block, int size, Budget memory, IntFunction<byte[]> arrays)
       throws IOException {
-    Codec.Output to = new Codec.Output(size, memory, check);
+    Codec.Output to = new Codec.Output(size, memory, memory::check);
     try {
       switch (this) {
         case SNAPPY -> {
-          return SnappyBlocks.decode(block, size, memory);
+          return SnappyBlocks.decode(block, size, arrays);
         }
         case LZ4_RAW -> {
-          return Lz4Blocks.decode(copy(block, memory), size, memory);
+          return Lz4Blocks.decode(copy(block, memory), size, arrays);
         }
         case LZ4_HADOOP -> {
-          return Lz4Blocks.decodeHadoop(copy(block, memory), size, memory);
+          return Lz4Blocks.decodeHadoop(copy(block, memory), size, arrays);
         }
         case GZIP -> to.copy(new GZIPInputStream(new ByteArrayInputStream(copy(block, memory))));
         case ZSTD -> Codec.ZSTD.decode(copy(block, memory), to, Packer.CPU);
@@ -90,7 +94,11 @@ enum Compression {
     }
     byte[] bytes = to.toBytes();
     require(bytes.length == size);
-    return bytes;
+    memory.releaseAll();
+    memory.reserve(size);
+    byte[] kept = arrays.apply(size);
+    System.arraycopy(bytes, 0, kept, 0, size);
+    return kept;
   }
 
   private static byte[] copy(ByteBuffer block, Budget memory) {
@@ -108,7 +116,8 @@ enum Compression {
   // Each decoder has its own class, so that its library is loaded only when that codec is used.
 
   private static final class SnappyBlocks {
-    static byte[] decode(ByteBuffer block, int size, Budget memory) throws IOException {
+    static byte[] decode(ByteBuffer block, int size, IntFunction<byte[]> arrays)
+        throws IOException {
       int start = block.arrayOffset() + block.position();
       int length = block.remaining();
       // Check the length first: Snappy's native code writes as many bytes as the block declares,
@@ -116,14 +125,15 @@ enum Compression {
       require(
           size <= SNAPPY_RATIO_MAX * length
               && Snappy.uncompressedLength(block.array(), start, length) == size);
-      byte[] to = memory.allocate(size);
+      byte[] to = arrays.apply(size);
       require(Snappy.uncompress(block.array(), start, length, to, 0) == size);
       return to;
     }
   }
 
   private static final class Lz4Blocks {
-    static byte[] decodeHadoop(byte[] from, int size, Budget memory) throws IOException {
+    static byte[] decodeHadoop(byte[] from, int size, IntFunction<byte[]> arrays)
+        throws IOException {
       // Each block follows its decompressed and its compressed length.
       ByteBuffer lengths = ByteBuffer.wrap(from);
       long total = 0;
@@ -132,10 +142,10 @@ enum Compression {
         total += lengths.getInt((int) end);
       }
       if (end != from.length || total != size) {
-        return decode(from, size, memory);
+        return decode(from, size, arrays);
       }
       require(size <= LZ4_RATIO_MAX * from.length);
-      byte[] to = memory.allocate(size);
+      byte[] to = arrays.apply(size);
       for (int at = 0, done = 0; at < from.length; at += 8 + lengths.getInt(at + 4)) {
         decode(from, at + 8, lengths.getInt(at + 4), to, done, lengths.getInt(at));
         done += lengths.getInt(at);
@@ -143,9 +153,9 @@ enum Compression {
       return to;
     }
 
-    static byte[] decode(byte[] from, int size, Budget memory) throws IOException {
+    static byte[] decode(byte[] from, int size, IntFunction<byte[]> arrays) throws IOException {
       require(size <= LZ4_RATIO_MAX * from.length);
-      byte[] to = memory.allocate(size);
+      byte[] to = arrays.apply(size);
       decode(from, 0, from.length, to, 0, size);
       return to;
     }

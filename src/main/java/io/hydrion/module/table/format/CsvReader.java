@@ -1,7 +1,6 @@
 package io.hydrion.module.table.format;
 
 import io.hydrion.memory.Budget;
-import io.hydrion.memory.Heap;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Rows;
@@ -13,7 +12,6 @@ import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.format.CsvRecords.Chunk;
 import io.hydrion.util.Bytes;
-import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -305,14 +303,14 @@ final class CsvReader extends TableFile {
     }
     List<Chunk> chunks = found.records.chunks();
     long start = chunks.get(from).start().offset();
-    int length = Math.toIntExact(chunks.get(to - 1).end() - start);
     long header = layout.start().offset();
-    int headerLength = found.hasHeader ? (int) (layout.afterFirst().offset() - header) : 0;
-    // A line to skip keeps the first row from being taken for the magic bytes of some format.
-    byte[] title = Bytes.of("excerpt\n");
-    ByteBuffer file = ByteBuffer.wrap(Heap.newBytes(title.length + headerLength + length));
-    source.copy(header, headerLength, file.put(title));
-    source.copy(start, length, file);
+    List<ByteSource> parts =
+        List.of(
+            // A line to skip keeps the first row from being taken for the magic bytes of some
+            // format.
+            ByteSource.of(Bytes.of("excerpt\n")),
+            source.slice(header, found.hasHeader ? layout.afterFirst().offset() - header : 0),
+            source.slice(start, chunks.get(to - 1).end() - start));
     Set<CsvOptions.Flag> flags = new TreeSet<>(csv.flags());
     if (layout.dialect.trims()) {
       flags.add(CsvOptions.Flag.TRIM);
@@ -329,7 +327,7 @@ final class CsvReader extends TableFile {
                 mark.toString(),
                 flags)
             .arguments());
-    return new Excerpt(file.array(), words);
+    return new Excerpt(parts, words);
   }
 
   /** Parses a chunk into one row group. */

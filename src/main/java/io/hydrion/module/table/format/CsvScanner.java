@@ -32,6 +32,7 @@ final class CsvScanner implements AutoCloseable {
   private final ByteSource source;
   private final long limit;
   private final Budget memory;
+  private final PooledArrays windows;
   private final int delimiter;
   private final int quote;
   private final boolean trims;
@@ -114,6 +115,7 @@ final class CsvScanner implements AutoCloseable {
     this.source = source;
     this.limit = limit;
     this.memory = memory;
+    windows = new PooledArrays(memory);
     delimiter = dialect.delimiter;
     quote = dialect.quote;
     trims = dialect.trims && delimiter != ' ';
@@ -159,7 +161,8 @@ final class CsvScanner implements AutoCloseable {
     }
     position -= kept;
     int length = Math.clamp(2L * kept, WINDOW, RECORD_MAX);
-    ByteBuffer window = source.read(position, Math.min(length, limit - position));
+    windows.releaseAll();
+    ByteBuffer window = source.read(position, Math.min(length, limit - position), windows::take);
     text = window.array();
     at = window.arrayOffset();
     end = at + window.capacity();
@@ -355,6 +358,7 @@ final class CsvScanner implements AutoCloseable {
 
   @Override
   public void close() {
+    windows.releaseAll();
     memory.release(unescaped.length);
   }
 }

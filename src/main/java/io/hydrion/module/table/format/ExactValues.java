@@ -1,6 +1,6 @@
 package io.hydrion.module.table.format;
 
-import static io.hydrion.module.table.format.ColumnProfile.skipDigits;
+import static io.hydrion.module.table.format.PlainValues.skipDigits;
 
 import io.hydrion.module.table.data.Decimals;
 import io.hydrion.module.table.data.Type;

@@ -19,6 +19,7 @@ final class FieldParser {
   /** The kinds of value that have a fast path. */
   private enum Shortcut {
     INTEGER,
+    DOUBLE,
     DECIMAL,
     DATE,
     TIMESTAMP,
@@ -65,7 +66,7 @@ final class FieldParser {
     if (isString || type.isInteger()) {
       shortcut = isString ? Shortcut.STRING : Shortcut.INTEGER;
     } else if (type.isNumber() && mark == DecimalMark.POINT) {
-      shortcut = Shortcut.DECIMAL;
+      shortcut = type.equals(Type.F64) ? Shortcut.DOUBLE : Shortcut.DECIMAL;
     } else if (type.isTime() && patterns.size() == 1 && patterns.contains(DatePattern.ISO)) {
       shortcut = type.equals(Type.DATE) ? Shortcut.DATE : Shortcut.TIMESTAMP;
     } else {
@@ -114,11 +115,16 @@ final class FieldParser {
       case INTEGER -> value = PlainValues.integer(text, start, end);
       case DATE -> value = PlainValues.day(text, start, end);
       case TIMESTAMP -> value = PlainValues.micros(text, start, end);
-      case DECIMAL -> {
-        if (PlainValues.isDecimal(text, start, end)) {
-          ValueText.append(to, text, start, end - start);
-          return true;
+      case DOUBLE -> {
+        double number = PlainValues.toDouble(text, start, end);
+        if (Double.isNaN(number)) {
+          return tryDecimal(text, start, end);
         }
+        to.append(number);
+        return true;
+      }
+      case DECIMAL -> {
+        return tryDecimal(text, start, end);
       }
       case STRING -> {
         if (!in.isEscaped(field) && Utf8.isAscii(text, start, end - start)) {
@@ -133,6 +139,14 @@ final class FieldParser {
     }
     to.append(value);
     return true;
+  }
+
+  private boolean tryDecimal(byte[] text, int start, int end) {
+    boolean isPlain = PlainValues.isDecimal(text, start, end);
+    if (isPlain) {
+      ValueText.append(to, text, start, end - start);
+    }
+    return isPlain;
   }
 
   /** Appends any value. Outside of string columns, a marker such as NA is NULL. */

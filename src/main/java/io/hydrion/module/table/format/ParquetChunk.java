@@ -30,7 +30,10 @@ import java.util.stream.IntStream;
 import java.util.zip.CRC32;
 import org.jspecify.annotations.Nullable;
 
-/** Reads one column of a Parquet row group, a page at a time. */
+/**
+ * Reads one column of a Parquet row group, a page at a time. The common encodings are decoded in
+ * batches that stay in the CPU's cache.
+ */
 final class ParquetChunk implements RowAssembler.Values {
   /**
    * The number of bytes first read for a Parquet page header. This suffices unless the page's
@@ -45,6 +48,7 @@ final class ParquetChunk implements RowAssembler.Values {
   private final CompressionCodec codec;
   private final Budget chunkMemory;
   private final Budget pageMemory;
+  private final PooledArrays pageArrays;
   private long position;
 
   /**
@@ -61,10 +65,17 @@ final class ParquetChunk implements RowAssembler.Values {
   /** Its repetition levels, or null if the column is in no list. */
   private int @Nullable [] repetitions;
 
-  /** Its values or, if it has codes, the dictionary. */
+  /** Its codes that are not decoded yet, or null if it has none. */
+  private @Nullable ParquetRuns runs;
+
+  /** Its values that are not decoded yet, if they are PLAIN. */
+  private @Nullable ByteBuffer plainData;
+
+  /** The dictionary for the codes, a batch of PLAIN values, or else all values of the page. */
   private Vector values;
 
-  private int @Nullable [] codes;
+  private int[] codes = {};
+  private final ColumnBuilder batch;
 
   /** Whether the values are those of the table's type as they are. */
   private boolean isUnchanged;
@@ -81,7 +92,14 @@ final class ParquetChunk implements RowAssembler.Values {
     entriesLeft = chunk.metaData().numValues();
     chunkMemory = memory;
     pageMemory = memory.child();
-    values = new ColumnBuilder(column.storedType(), memory).view();
+    pageArrays = new PooledArrays(memory);
+    batch = new ColumnBuilder(column.storedType(), memory);
+    values = batch.view();
+  }
+
+  /** Gives back the arrays of the last page. */
+  void close() {
+    pageArrays.releaseAll();
   }
 
   // ---- a flat column
@@ -93,10 +111,12 @@ final class ParquetChunk implements RowAssembler.Values {
 
   private ColumnBuilder readRows(int n, ColumnBuilder to) throws IOException {
     Scratch scratch = new Scratch();
+    to.reserve(n);
     for (int left = n; left > 0; ) {
       require(hasNext());
       int count = Math.min(Math.min(left, pageEntries - nextEntry), Scratch.ROWS);
-      if (isUnchanged && definitions == null && codes == null) {
+      decodeNext(count);
+      if (isUnchanged && definitions == null && runs == null) {
         appendRange(count, to);
       } else {
         Scratch.Mark mark = scratch.mark();
@@ -148,10 +168,11 @@ final class ParquetChunk implements RowAssembler.Values {
         && size < n
         && hasNext()
         && isUnchanged
-        && codes != null
+        && runs != null
         && values.size() <= RowGroup.ROWS) {
       indexes = size == 0 ? Heap.allocate((long) Integer.BYTES * n, () -> new int[n]) : indexes;
-      int count = Math.min(n - size, pageEntries - nextEntry);
+      int count = Math.min(Math.min(n - size, pageEntries - nextEntry), Scratch.ROWS);
+      decodeNext(count);
       nextIndexes(indexes, size, count);
       size += count;
       pool = values.pool();
@@ -167,7 +188,7 @@ final class ParquetChunk implements RowAssembler.Values {
 
   /** Finds the index in {@link #values} for each of the page's next entries, or -1 for NULL. */
   private void nextIndexes(int[] to, int at, int count) {
-    if (definitions == null && codes != null) {
+    if (definitions == null && runs != null) {
       System.arraycopy(codes, nextValue, to, at, count);
       nextValue += count;
       nextEntry += count;
@@ -181,7 +202,7 @@ final class ParquetChunk implements RowAssembler.Values {
   private int nextIndex() {
     boolean isValue = definition() == column.definitionMax();
     nextEntry++;
-    return !isValue ? -1 : codes == null ? nextValue++ : codes[nextValue++];
+    return !isValue ? -1 : runs == null ? nextValue++ : codes[nextValue++];
   }
 
   // ---- a column within lists or structs
@@ -205,7 +226,8 @@ final class ParquetChunk implements RowAssembler.Values {
   }
 
   /** Appends the entry's value, or NULL if it has none, and goes past it. */
-  void next(ColumnBuilder to) {
+  void next(ColumnBuilder to) throws IOException {
+    decodeNext(1);
     column.append(values, nextIndex(), to);
   }
 
@@ -214,13 +236,14 @@ final class ParquetChunk implements RowAssembler.Values {
   private void readPage() throws IOException {
     pageMemory.check();
     pageMemory.releaseAll();
+    pageArrays.releaseAll();
     PageHeader header;
     try {
       header = readHeader(HEADER_USUAL);
     } catch (EOFException e) {
       header = readHeader(HEADER_MAX);
     }
-    ByteBuffer page = source.read(position, header.compressedPageSize());
+    ByteBuffer page = source.read(position, header.compressedPageSize(), pageArrays::take);
     position += page.capacity();
     if (header.crc() != null) {
       CRC32 crc = new CRC32();
@@ -233,7 +256,9 @@ final class ParquetChunk implements RowAssembler.Values {
       case DICTIONARY_PAGE -> {
         require(dictionary == null);
         int count = header.dictionaryPageHeader().numValues();
-        dictionary = plain(decompress(page, size), count, chunkMemory);
+        dictionary =
+            plain(
+                decompress(page, size), count, new ColumnBuilder(column.storedType(), chunkMemory));
       }
       case DATA_PAGE -> {
         ByteBuffer data = decompress(page, size);
@@ -280,8 +305,7 @@ final class ParquetChunk implements RowAssembler.Values {
         };
     return compression == null
         ? page
-        : ByteBuffer.wrap(compression.decompress(page, size, pageMemory, pageMemory::check))
-            .order(ByteOrder.LITTLE_ENDIAN);
+        : compression.decompress(page, size, pageMemory, pageArrays::take);
   }
 
   private static ByteBuffer takeLevels(ByteBuffer data, int max, Encoding encoding) {
@@ -305,39 +329,59 @@ final class ParquetChunk implements RowAssembler.Values {
       return entries;
     }
     int[] levels = levels(defined, max);
-    int count = 0;
-    for (int level : levels) {
-      count += level == max ? 1 : 0;
-    }
+    int count = countValues(levels, 0, entries);
     definitions = count == entries ? null : levels;
+    return count;
+  }
+
+  private int countValues(int[] levels, int from, int entries) {
+    int max = column.definitionMax();
+    int count = 0;
+    for (int i = from; i < from + entries; i++) {
+      count += levels[i] == max ? 1 : 0;
+    }
     return count;
   }
 
   private int[] levels(ByteBuffer data, int max) throws IOException {
     int bits = Integer.SIZE - Integer.numberOfLeadingZeros(max);
-    return ParquetRuns.decode(data, bits, pageEntries, max + 1, pageMemory);
+    int[] levels = newInts(pageEntries, pageMemory);
+    new ParquetRuns(data, bits, max + 1).read(levels, levels.length);
+    return levels;
+  }
+
+  private static int[] newInts(int length, Budget memory) {
+    memory.reserve((long) Integer.BYTES * length);
+    return Heap.allocate((long) Integer.BYTES * length, () -> new int[length]);
   }
 
   // ---- encodings
 
   private void decode(Encoding encoding, ByteBuffer data, int count) throws IOException {
-    codes = null;
+    runs = null;
+    plainData = null;
     if (count == 0) {
       return;
     }
     ColumnBuilder to = new ColumnBuilder(column.storedType(), pageMemory);
     Vector decoded =
         switch (encoding) {
-          case PLAIN -> plain(data, count, pageMemory);
+          case PLAIN -> {
+            if (column.physicalType() == PhysicalType.BOOLEAN) { // a batch may end within a byte
+              yield plain(data, count, to);
+            }
+            plainData = data;
+            yield values;
+          }
           case PLAIN_DICTIONARY, RLE_DICTIONARY -> {
             int bits = data.get();
             Vector entries = Objects.requireNonNull(dictionary);
-            codes = ParquetRuns.decode(data, bits, count, entries.size(), pageMemory);
+            runs = new ParquetRuns(data, bits, entries.size());
             yield entries;
           }
           case RLE -> {
             require(column.physicalType() == PhysicalType.BOOLEAN);
-            codes = ParquetRuns.decode(take(data, data.getInt()), 1, count, 2, pageMemory);
+            runs = new ParquetRuns(take(data, data.getInt()), 1, 2);
             yield Vector.ofLongs(Type.BOOL, 2, new long[] {0, 1}, null);
           }
           case DELTA_BINARY_PACKED -> {
@@ -350,11 +394,27 @@ final class ParquetChunk implements RowAssembler.Values {
           }
           case DELTA_LENGTH_BYTE_ARRAY -> strings(null, data, count, to);
           case DELTA_BYTE_ARRAY -> strings(deltas(data, count), data, count, to);
-          case BYTE_STREAM_SPLIT -> plain(interleave(data, count), count, pageMemory);
+          case BYTE_STREAM_SPLIT -> plain(interleave(data, count), count, to);
           default ->
               throw TableException.invalid("Parquet's encoding %s is not supported", encoding);
         };
     use(decoded);
+  }
+
+  /** Decodes the codes or PLAIN values for the page's next entries. */
+  private void decodeNext(int entries) throws IOException {
+    int count = definitions == null ? entries : countValues(definitions, nextEntry, entries);
+    if (runs != null) {
+      if (codes.length < count) {
+        codes = newInts(Math.clamp(2L * codes.length, count, Scratch.ROWS), chunkMemory);
+      }
+      runs.read(codes, count);
+      nextValue = 0;
+    } else if (plainData != null) {
+      batch.clear();
+      use(plain(plainData, count, batch));
+      nextValue = 0;
+    }
   }
 
   // A dictionary serves many pages, and is checked only once.
@@ -366,44 +426,44 @@ final class ParquetChunk implements RowAssembler.Values {
     }
   }
 
-  private Vector plain(ByteBuffer data, int count, Budget memory) throws IOException {
+  /** Decodes PLAIN values into an empty column, and goes past them. */
+  private Vector plain(ByteBuffer data, int count, ColumnBuilder to) throws IOException {
     require(
         count >= 0
             && count <= 8L * data.remaining()
             && (long) count * column.width() <= data.remaining());
-    ColumnBuilder to = new ColumnBuilder(column.storedType(), memory);
+    ByteBuffer fixed = take(data, count * column.width()).order(ByteOrder.LITTLE_ENDIAN);
     switch (column.physicalType()) {
-      case INT32 -> to.append(data.asIntBuffer(), 0, count);
-      case INT64 -> to.append(data.asLongBuffer(), 0, count);
-      case DOUBLE -> to.append(data.asDoubleBuffer(), 0, count);
-      case FLOAT -> IntStream.range(0, count).forEach(i -> to.append((double) data.getFloat()));
+      case INT32 -> to.append(fixed.asIntBuffer(), 0, count);
+      case INT64 -> to.append(fixed.asLongBuffer(), 0, count);
+      case DOUBLE -> to.append(fixed.asDoubleBuffer(), 0, count);
+      case FLOAT -> IntStream.range(0, count).forEach(i -> to.append((double) fixed.getFloat()));
       case BOOLEAN ->
           IntStream.range(0, count)
               .forEach(i -> to.append((data.get(data.position() + i / 8) >> (i % 8)) & 1L));
-      case BYTE_ARRAY, INT96, FIXED_LEN_BYTE_ARRAY -> {
-        return plainStrings(data, count, memory);
+      case INT96, FIXED_LEN_BYTE_ARRAY -> {
+        for (int i = 0; i < count; i++) {
+          to.append(fixed.array(), fixed.arrayOffset() + i * column.width(), column.width());
+        }
       }
+      case BYTE_ARRAY -> plainStrings(data, count, to);
     }
     return to.view();
   }
 
-  private Vector plainStrings(ByteBuffer data, int count, Budget memory) throws IOException {
-    int prefix = column.physicalType() == PhysicalType.BYTE_ARRAY ? Integer.BYTES : 0;
-    require((long) prefix * count <= data.remaining());
-    byte[] bytes = memory.allocate(data.remaining() - prefix * count);
-    memory.reserve((long) Integer.BYTES * count);
-    int[] offsets = Heap.allocate((long) Integer.BYTES * count, () -> new int[count + 2]);
+  private static void plainStrings(ByteBuffer data, int count, ColumnBuilder to)
+      throws IOException {
     byte[] from = data.array();
     int at = data.arrayOffset() + data.position();
-    int width = column.width();
+    int end = at + data.remaining();
     for (int i = 0; i < count; i++) {
-      // If a length is too large, the copy fails before anything beyond the page is read.
-      int length = prefix == 0 ? width : Bytes.getInt(from, at);
-      System.arraycopy(from, at + prefix, bytes, offsets[i], length);
-      offsets[i + 1] = offsets[i] + length;
-      at += prefix + length;
+      int length = Bytes.getInt(from, at);
+      at += Integer.BYTES;
+      require(length >= 0 && length <= end - at);
+      to.append(from, at, length);
+      at += length;
     }
-    return Vector.ofStrings(Type.BYTES, count, new StringPool(bytes, offsets, count), null, null);
+    data.position(at - data.arrayOffset());
   }
 
   /**

@@ -4,7 +4,6 @@ import dev.hardwood.metadata.ColumnChunk;
 import dev.hardwood.metadata.ColumnMetaData;
 import dev.hardwood.metadata.RowGroup;
 import io.hydrion.memory.Budget;
-import io.hydrion.memory.Heap;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -40,10 +39,8 @@ final class ParquetExcerpt {
 
   private final ByteSource source;
   private final ByteArrayOutputStream footer = new ByteArrayOutputStream();
-  private final List<Range> ranges = new ArrayList<>();
+  private final List<ByteSource> parts = new ArrayList<>();
   private long position = ParquetReader.MAGIC.length();
-
-  private record Range(long offset, int length) {}
 
   private ParquetExcerpt(ByteSource source) {
     this.source = source;
@@ -70,11 +67,11 @@ final class ParquetExcerpt {
         .sum();
   }
 
-  static byte[] of(ByteSource source, byte[] schema, List<RowGroup> groups) {
+  static List<ByteSource> of(ByteSource source, byte[] schema, List<RowGroup> groups) {
     return new ParquetExcerpt(source).write(schema, groups);
   }
 
-  private byte[] write(byte[] schema, List<RowGroup> groups) {
+  private List<ByteSource> write(byte[] schema, List<RowGroup> groups) {
     number(1, I32, 1); // version
     field(1, LIST);
     footer.writeBytes(schema);
@@ -89,11 +86,15 @@ final class ParquetExcerpt {
     }
     endStruct();
     byte[] magic = Bytes.of(ParquetReader.MAGIC);
-    int length = Math.toIntExact(position + footer.size() + Integer.BYTES + magic.length);
-    ByteBuffer file = ByteBuffer.wrap(Heap.newBytes(length)).order(ByteOrder.LITTLE_ENDIAN);
-    file.put(magic);
-    ranges.forEach(range -> source.copy(range.offset, range.length, file));
-    return file.put(footer.toByteArray()).putInt(footer.size()).put(magic).array();
+    footer.writeBytes(
+        ByteBuffer.allocate(Integer.BYTES)
+            .order(ByteOrder.LITTLE_ENDIAN)
+            .putInt(footer.size())
+            .array());
+    footer.writeBytes(magic);
+    parts.addFirst(ByteSource.of(magic));
+    parts.add(ByteSource.of(footer.toByteArray()));
+    return parts;
   }
 
   private void write(ColumnChunk chunk) {
@@ -114,7 +115,7 @@ final class ParquetExcerpt {
     number(2, I64, position); // data_page_offset
     endStruct();
     endStruct();
-    ranges.add(new Range(start, length));
+    parts.add(source.slice(start, length));
     position += length;
   }
 

@@ -267,6 +267,7 @@ final class ParquetReader extends TableFile {
       for (ParquetChunk chunk : chunks) {
         TableException.checkFormat(
             !guarded(chunk::hasNext), "a Parquet column does not match its row group");
+        chunk.close();
       }
     }
   }

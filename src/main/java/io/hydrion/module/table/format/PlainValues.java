@@ -1,6 +1,9 @@
 package io.hydrion.module.table.format;
 
+import io.hydrion.module.table.data.Decimals;
 import io.hydrion.module.table.data.Times;
+import io.hydrion.util.Bytes;
+import java.time.LocalDate;
 import java.time.Month;
 import java.time.Year;
 
@@ -24,7 +27,31 @@ final class PlainValues {
 
   private static final int TIMESTAMP = SHAPES - 2;
 
+  /** The character 0 in each byte. */
+  private static final long ZEROS = 0x3030303030303030L;
+
   private PlainValues() {}
+
+  /** Returns the index of the first character in a range that is no digit, or its end. */
+  static int skipDigits(byte[] text, int start, int end) {
+    int at = start;
+    // Test eight bytes at once. A loop over single digits would mispredict its end in most fields.
+    for (; at < end && at <= text.length - Long.BYTES; at += Long.BYTES) {
+      long others = nonDigits(Bytes.getLong(text, at) ^ ZEROS);
+      if (others != 0) {
+        return Math.min(end, at + (Long.numberOfTrailingZeros(others) >>> 3));
+      }
+    }
+    while (at < end && text[at] >= '0' && text[at] <= '9') {
+      at++;
+    }
+    return Math.min(at, end);
+  }
+
+  /** Returns a word whose lowest bit lies in the first byte that is above 9, or 0 if none is. */
+  private static long nonDigits(long values) {
+    return ((values + 0x7676767676767676L) | values) & 0x8080808080808080L;
+  }
 
   /**
    * Classifies a text, such that all texts of a class allow the same types: numbers by their digits
@@ -32,7 +59,7 @@ final class PlainValues {
    */
   static int shape(byte[] text, int start, int end) {
     int first = end - start > 1 && text[start] == '-' ? start + 1 : start;
-    int mark = ColumnProfile.skipDigits(text, first, end);
+    int mark = skipDigits(text, first, end);
     int whole = mark - first;
     if (whole == 0 || whole > DIGITS_MAX) {
       return 0;
@@ -50,7 +77,7 @@ final class PlainValues {
         || (isZero && whole > 1)
         || fraction == 0
         || whole + fraction > DIGITS_MAX
-        || ColumnProfile.skipDigits(text, mark + 1, end) < end) {
+        || skipDigits(text, mark + 1, end) < end) {
       return 0;
     }
     return (isZero ? 0 : whole) | (fraction << 4) | (text[mark] == ',' ? 1 << 8 : 0);
@@ -65,6 +92,13 @@ final class PlainValues {
 
   /** Returns the number that a range of digits stands for, or -1 if it has another character. */
   private static long digits(byte[] text, int start, int end) {
+    if (start < end && end - start <= Long.BYTES && start <= text.length - Long.BYTES) {
+      // Shift the digits to the top, and combine them in twos, fours and eights.
+      long word = (Bytes.getLong(text, start) ^ ZEROS) << (Long.SIZE - Byte.SIZE * (end - start));
+      long twos = ((word * (10 * 0x100 + 1)) >>> 8) & 0x00ff00ff00ff00ffL;
+      long fours = ((twos * (100 * 0x10000 + 1)) >>> 16) & 0x0000ffff0000ffffL;
+      return nonDigits(word) != 0 ? -1 : (fours * (10_000 * 0x100000000L + 1)) >>> 32;
+    }
     long value = 0;
     for (int i = start; i < end; i++) {
       int digit = text[i] - '0';
@@ -76,13 +110,28 @@ final class PlainValues {
     return value;
   }
 
+  /** Reads a number of up to 15 digits, with at most one point. Returns NaN for any other text. */
+  static double toDouble(byte[] text, int start, int end) {
+    int first = text[start] == '-' ? start + 1 : start;
+    int point = skipDigits(text, first, end);
+    int scale = Math.max(0, end - point - 1);
+    if (point == first
+        || point - first + scale > DIGITS_MAX
+        || (point < end && text[point] != '.')) {
+      return Double.NaN;
+    }
+    long fraction = digits(text, end - scale, end);
+    double value =
+        Decimals.toDouble(digits(text, first, point) * Decimals.power(scale) + fraction, scale);
+    return fraction < 0 ? Double.NaN : first > start ? -value : value;
+  }
+
   /** Whether a text is digits with at most one point, after an optional minus. */
   static boolean isDecimal(byte[] text, int start, int end) {
     int first = text[start] == '-' ? start + 1 : start;
-    int point = ColumnProfile.skipDigits(text, first, end);
+    int point = skipDigits(text, first, end);
     return point > first
-        && (point == end
-            || (text[point] == '.' && ColumnProfile.skipDigits(text, point + 1, end) == end));
+        && (point == end || (text[point] == '.' && skipDigits(text, point + 1, end) == end));
   }
 
   /** Reads a date such as 2026-01-31, as days since 1970. */
@@ -103,11 +152,7 @@ final class PlainValues {
         || (day > 28 && day > Month.of(month).length(Year.isLeap(year)))) {
       return NONE;
     }
-    // With years that begin in March, the leap day comes last, and five months have 153 days.
-    int early = (14 - month) / 12;
-    int y = year - early;
-    int dayOfYear = (153 * (month + 12 * early - 3) + 2) / 5 + day - 1;
-    return 365L * y + y / 4 - y / 100 + y / 400 + dayOfYear - 719_468;
+    return LocalDate.of(year, month, day).toEpochDay();
   }
 
   /** Reads a timestamp such as 2026-01-31 23:59:00, as microseconds since 1970. */

@@ -6,7 +6,10 @@ import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.TableException;
+import java.io.InputStream;
+import java.io.SequenceInputStream;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -45,8 +48,21 @@ public abstract class TableFile {
     void read(Rows rows, Consumer<Rows> to);
   }
 
-  /** Some of a file's splits as a file of their own, with the options of TABLE.LOAD for it. */
-  public record Excerpt(byte[] file, List<String> options) {}
+  /**
+   * Some of a file's splits as a file of their own, with the options of TABLE.LOAD for it.
+   *
+   * @param parts the bytes of that file, in order
+   */
+  public record Excerpt(List<ByteSource> parts, List<String> options) {
+    public long length() {
+      return parts.stream().mapToLong(ByteSource::length).sum();
+    }
+
+    public InputStream stream() {
+      return new SequenceInputStream(
+          Collections.enumeration(parts.stream().map(part -> part.stream(0)).toList()));
+    }
+  }
 
   TableFile(Query query) {
     this.query = query;
@@ -86,7 +102,7 @@ public abstract class TableFile {
   public abstract List<Split> splits(Schema table);
 
   /**
-   * Copies a range of the {@link #splits} without decoding them.
+   * Returns a range of the {@link #splits} without decoding them.
    *
    * @return null if the file does not allow that
    */

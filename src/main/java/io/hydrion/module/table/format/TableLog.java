@@ -36,7 +36,9 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Serializes table changes for the append log and for replicas. Each change record, called a part,
@@ -271,13 +273,18 @@ public final class TableLog {
    * form.
    */
   public static final class Insertion {
+    private static final int HEADER_BYTES = 3 * Integer.BYTES;
+
+    /** The most that a segment's flags and counts take in the record, with its group's size. */
+    private static final int SEGMENT_HEADER_MAX = 32;
+
     private final Query query;
     private final List<Group> groups = new ArrayList<>();
-    private int length = 3 * Integer.BYTES;
+    private int length = HEADER_BYTES;
     private long rows;
     private int version = ROWS;
 
-    /** An encoded row group, and the number of bytes that it takes in the record. */
+    /** An encoded row group, and the most bytes that it takes in the record. */
     public record Group(Schema schema, List<Segment> segments, int length) {}
 
     /** Creates an empty insertion, subject to the query's time and memory limits. */
@@ -322,11 +329,13 @@ public final class TableLog {
     }
 
     private Group group(Schema schema, List<Segment> segments) {
-      long[] bytes = {0};
-      write(segments, (from, at, n) -> bytes[0] += n);
-      // Reserve twice the encoded size, because finish() copies the segments into the record.
-      query.budget().reserve(2 * bytes[0]);
-      return new Group(schema, segments, checkLength(bytes[0]));
+      long bytes = 0;
+      for (Segment segment : segments) {
+        bytes += segment.memoryBytes() + SEGMENT_HEADER_MAX;
+      }
+      // Reserve twice the encoded size, because the segments may be copied into the record.
+      query.budget().reserve(2 * bytes);
+      return new Group(schema, segments, checkLength(bytes));
     }
 
     /** Adds a row group that has the columns of the table. */
@@ -358,14 +367,23 @@ public final class TableLog {
 
     /** Returns the change record, which shares the segments instead of decoding them again. */
     public Part finish() {
-      byte[] part = Heap.newBytes(length);
+      List<List<Segment>> all = groups.stream().map(Group::segments).toList();
+      return new Part(
+          length,
+          () -> record(all),
+          true,
+          table -> all.forEach(group -> table.insert(group.getFirst().size(), group)));
+    }
+
+    private byte[] record(List<List<Segment>> all) {
+      int[] exact = {HEADER_BYTES};
+      all.forEach(segments -> write(segments, (from, at, n) -> exact[0] += n));
+      byte[] part = Heap.newBytes(exact[0]);
       ByteBuffer body = ByteBuffer.wrap(part).order(ByteOrder.LITTLE_ENDIAN);
       int deletedRanges = 0;
-      body.putInt(version).putInt(deletedRanges).putInt(groups.size());
-      List<List<Segment>> all = groups.stream().map(Group::segments).toList();
+      body.putInt(version).putInt(deletedRanges).putInt(all.size());
       all.forEach(segments -> write(segments, body::put));
-      return new Part(
-          part, true, table -> all.forEach(group -> table.insert(group.getFirst().size(), group)));
+      return part;
     }
 
     /** Receives a range of an array. */
@@ -525,16 +543,51 @@ public final class TableLog {
     return new Definition(schema, indexed, in.readInt(0, 1) == 1);
   }
 
-  /**
-   * A decoded table change record.
-   *
-   * @param bytes the encoded form, for the append log and replicas
-   * @param change applies the change, or throws a {@link TableException} if it is invalid for the
-   *     table
-   */
-  public record Part(byte[] bytes, boolean onlyInserts, Consumer<Successor> change) {
+  /** A table change record, whose bytes are made only if the log or a replica needs them. */
+  public static final class Part {
+    private final int length;
+    private final Supplier<byte[]> encoder;
+    private final boolean onlyInserts;
+    private final Consumer<Successor> change;
+    private byte @Nullable [] bytes;
+
+    private Part(
+        int length, Supplier<byte[]> encoder, boolean onlyInserts, Consumer<Successor> change) {
+      this.length = length;
+      this.encoder = encoder;
+      this.onlyInserts = onlyInserts;
+      this.change = change;
+    }
+
+    private Part(byte[] bytes, boolean onlyInserts, Consumer<Successor> change) {
+      this(bytes.length, () -> bytes, onlyInserts, change);
+    }
+
+    /** Returns the encoded form. The first call may have to copy all rows. */
+    public synchronized byte[] bytes() {
+      if (bytes == null) {
+        bytes = encoder.get();
+      }
+      return bytes;
+    }
+
+    /** Returns the length of {@link #bytes}, or slightly more. */
+    public int length() {
+      return length;
+    }
+
+    public boolean onlyInserts() {
+      return onlyInserts;
+    }
+
+    /** Applies the change, or throws a {@link TableException} if it is invalid for the table. */
+    public Consumer<Successor> change() {
+      return change;
+    }
+
     public boolean isDefinition() {
-      return TableLog.isDefinition(ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN).getInt());
+      return TableLog.isDefinition(
+          ByteBuffer.wrap(bytes()).order(ByteOrder.LITTLE_ENDIAN).getInt());
     }
   }
 

@@ -12,12 +12,11 @@ import io.hydrion.module.table.format.TableLog;
 import io.hydrion.module.table.format.TableLog.Definition;
 import io.hydrion.module.table.service.KeyScan.Page;
 import io.hydrion.module.table.service.LiveSource.Demand;
-import io.hydrion.module.table.service.TableChanges.Loaded;
+import io.hydrion.module.table.service.TableLoad.Loaded;
 import io.hydrion.module.table.sql.text.SourceKind;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.store.Entry;
 import io.hydrion.util.text.Glob;
 import java.util.ArrayList;
 import java.util.List;
@@ -82,11 +81,8 @@ final class CacheTables {
     if (kind == null || !kind.takes(end - 4)) {
       throw new CommandError(Errors.SYNTAX);
     }
-    Entry entry = request.key(1);
-    Definition old =
-        request.db().write(entry)
-            ? Definition.of(TableAccess.table(request, entry).version())
-            : null;
+    TableLoad load = new TableLoad(request, tables.stored, replaces);
+    Definition old = load.old();
     request.budget().reserve(request.byteCount());
     SourceIsolation isolation = tables.sources.newIsolation(request);
     LiveSource source =
@@ -102,8 +98,8 @@ final class CacheTables {
               () ->
                   loaded.set(
                       old == null
-                          ? intoNewTable(source, isolation, query)
-                          : into(old, replaces, source, query));
+                          ? intoNewTable(load, source, isolation, query)
+                          : into(load, old.schema(), source, query));
           if (!isolation.tryRead(query.budget(), false, read)) {
             isolation.readLocked(read);
           }
@@ -115,23 +111,24 @@ final class CacheTables {
             // later loads need.
             to.integer(0);
           } else {
-            TableChanges.finishLoad(again, to, tables.stored, loaded, old);
+            load.finish(again, to, loaded);
           }
         });
   }
 
-  private static Loaded into(Definition old, boolean replaces, LiveSource source, Query query) {
-    List<String> fields = old.schema().columns().stream().map(Column::name).toList();
+  private static Loaded into(TableLoad load, Schema schema, LiveSource source, Query query) {
+    List<String> fields = schema.columns().stream().map(Column::name).toList();
     Demand demand = new Demand(fields, null, 0, Long.MAX_VALUE);
-    return Loaded.of(
-        old, insertion(source, old.schema(), demand, key -> {}, query), replaces, query);
+    return load.prepare(
+        schema, insertion(source, schema, demand, key -> {}, query), List.of(), query);
   }
 
   /**
    * Loads a source into a new table. A first pass infers the columns without keeping any rows. If
    * the second pass changes the inferred schema, the load starts over.
    */
-  private static Loaded intoNewTable(LiveSource source, SourceIsolation isolation, Query query) {
+  private static Loaded intoNewTable(
+      TableLoad load, LiveSource source, SourceIsolation isolation, Query query) {
     Runnable forgetPass = isolation.mark();
     LiveSource.Profile profile = new LiveSource.Profile(source, query.budget());
     while (true) {
@@ -140,7 +137,7 @@ final class CacheTables {
       try {
         TableLog.Insertion rows = insertion(source, schema, Demand.ALL, profile::add, query);
         if (schema.equals(profile.schema())) {
-          return Loaded.of(new Definition(schema), rows, true, query);
+          return load.prepare(schema, rows, List.of(), query);
         }
       } catch (TableException e) {
         if (e.reason() != TableException.Reason.VALUE || schema.equals(profile.schema())) {

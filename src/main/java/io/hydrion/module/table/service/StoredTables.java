@@ -13,6 +13,7 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
+import io.hydrion.util.Bytes;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -58,22 +59,28 @@ final class StoredTables implements Workspace {
     }
     Part part = change.part();
     if (part.onlyInserts()) {
-      checkSize(request, table.version().memoryBytesWith(change.inserted(), part.bytes().length));
+      checkSize(request, table.version().memoryBytesWith(change.inserted(), part.length()));
     }
-    requireRoomInLog(request, part.bytes().length);
+    requireRoomInLog(request, part.length());
     if (change.inserted() > 0) {
-      table.checkKeys(part);
+      change.keyCheck().accept(table);
     }
+    byte[] record = bytesToLog(request, part);
     TableValue next = table.with(part);
     if (!part.onlyInserts() && change.inserted() > 0) {
       checkSize(request, next.bytes());
     }
-    append(request, key, next, List.of(part.bytes()));
+    append(request, key, next, List.of(record));
+  }
+
+  /** Returns a part's bytes, or none if neither the log nor a replica would get them. */
+  static byte[] bytesToLog(Request request, Part part) {
+    return request.propagation().isLogged() ? part.bytes() : Bytes.EMPTY;
   }
 
   /** Applies a change that neither violates a key nor needs memory, and returns the new version. */
   TableValue append(Request request, int key, TableValue table, Part part) {
-    requireRoomInLog(request, part.bytes().length);
+    requireRoomInLog(request, part.length());
     TableValue next = table.with(part);
     append(request, key, next, List.of(part.bytes()));
     return next;

@@ -1,7 +1,7 @@
 package io.hydrion.module.table.service;
 
 import io.hydrion.execution.Request;
-import io.hydrion.module.table.KeyLookup;
+import io.hydrion.execution.Suspension;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.cpu.Query;
@@ -10,11 +10,8 @@ import io.hydrion.module.table.cpu.TableUpdates;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.format.ByteSource;
-import io.hydrion.module.table.format.LoadOptions;
-import io.hydrion.module.table.format.TableFile;
 import io.hydrion.module.table.format.TableLog;
 import io.hydrion.module.table.format.TableLog.Definition;
-import io.hydrion.module.table.format.TableLog.Part;
 import io.hydrion.module.table.migration.TableString;
 import io.hydrion.module.table.plan.Field;
 import io.hydrion.protocol.CommandError;
@@ -22,13 +19,11 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.store.Entry;
-import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
@@ -140,87 +135,22 @@ final class TableChanges {
     out.integer(rows.size());
   }
 
-  /**
-   * Rows loaded from a file.
-   *
-   * @param whole the new table, or null if the rows are appended to an existing table through
-   *     {@code part}
-   * @param note an optional notice for the user; see {@link TableFile#notes}
-   */
-  record Loaded(long rows, @Nullable Part part, @Nullable Built whole, @Nullable String note) {
-    static Loaded of(Definition table, TableLog.Insertion insertion, boolean isWhole, Query query) {
-      Part part = insertion.finish();
-      if (!isWhole) {
-        return new Loaded(insertion.rows(), part, null, null);
-      }
-      Built empty = Built.of(table, List.of(), query::check);
-      Built whole =
-          new Built(empty.table.with(part), List.of(empty.parts.getFirst(), part.bytes()));
-      KeyLookup.checkAdded(empty.table.version(), whole.table.version());
-      return new Loaded(insertion.rows(), null, whole, null);
-    }
-
-    Loaded withNotes(List<String> notes) {
-      return new Loaded(rows, part, whole, notes.isEmpty() ? null : String.join(".\n", notes));
-    }
-  }
-
   void load(Request request, RespWriter out) {
     LoadArguments arguments = LoadArguments.parse(request);
-    Workspace workspace = tables.workspace(request, arguments.ticket());
-    TableValue table = workspace.lookUp(request, 1, true);
-    if (table == null && arguments.mustExist()) {
+    TableLoad load =
+        new TableLoad(request, tables.workspace(request, arguments.ticket()), arguments.replaces());
+    if (load.old() == null && arguments.mustExist()) {
       throw new CommandError(Errors.NO_SUCH_KEY);
     }
     request.budget().reserve(request.byteCount());
-    Definition definition = table == null ? null : Definition.of(table.version());
-    ByteSource data = ByteSource.of(request.suspension().retain(arguments.data()));
     Query query = tables.query(MILLIS_MAX);
+    Suspension.Retained data = request.suspension().retain(arguments.data());
     tables.await(
         request,
         query,
-        () -> read(data, arguments, definition, query),
-        (again, to, loaded) -> finishLoad(again, to, workspace, loaded, definition));
-  }
-
-  private static Loaded read(
-      ByteSource data, LoadArguments arguments, @Nullable Definition old, Query query) {
-    LoadOptions options = arguments.options();
-    TableFile file = TableFile.open(data, options, query);
-    Definition definition = old == null ? new Definition(options.schemaFor(file)) : old;
-    Schema columns = definition.schema();
-    options.checkTypes(columns);
-    TableLog.Insertion insertion = new TableLog.Insertion(query);
-    file.map(columns, insertion::encode).forEach(insertion::add);
-    return Loaded.of(definition, insertion, old == null || arguments.replaces(), query)
-        .withNotes(file.notes());
-  }
-
-  static void finishLoad(
-      Request request,
-      RespWriter out,
-      Workspace workspace,
-      Loaded loaded,
-      @Nullable Definition old) {
-    TableValue table = workspace.lookUp(request, 1, true);
-    Definition now = table == null ? null : Definition.of(table.version());
-    if (loaded.whole != null && Objects.equals(now, old)) {
-      workspace.store(request, 1, loaded.whole, true);
-    } else if (loaded.part != null
-        && table != null
-        && old != null
-        && table.schema().equals(old.schema())) {
-      workspace.apply(request, 1, table, new Workspace.RowChange(loaded.part, loaded.rows, false));
-    } else {
-      throw new CommandError("ERR the table has been replaced or altered meanwhile; try again");
-    }
-    if (loaded.note == null) {
-      out.integer(loaded.rows);
-    } else {
-      out.array(2);
-      out.integer(loaded.rows);
-      out.bulk(Bytes.utf8(loaded.note));
-    }
+        () -> load.read(ByteSource.of(data.bytes()), arguments.options(), query),
+        load::finish,
+        data::release);
   }
 
   // ---- updating and deleting existing rows

@@ -22,7 +22,8 @@ final class TableMerge {
   }
 
   void run(Request request, RespWriter out) {
-    Schema schema = table(request, 1).schema();
+    TableValue before = table(request, 1);
+    Schema schema = before.schema();
     TableValue source = table(request, SOURCE);
     if (TableAccess.name(request, 1).equals(TableAccess.name(request, SOURCE))) {
       throw TableException.invalid("a table can't be merged into itself");
@@ -30,17 +31,23 @@ final class TableMerge {
       throw TableException.invalid("the tables must have the same columns");
     }
     Query query = tables.query(TableChanges.MILLIS_MAX);
+    long rows = source.version().liveRows();
+    boolean isLogged = request.propagation().isLogged();
     tables.await(
         request,
         query,
-        () -> TableLog.Insertion.of(query, rows -> rows.add(source.version().snapshot())).finish(),
-        (again, to, part) -> {
+        () -> {
+          TableLog.Insertion all =
+              TableLog.Insertion.of(query, to -> to.add(source.version().snapshot()));
+          return Workspace.RowChange.insertion(
+              before, all.finish(), rows, isLogged, query.budget());
+        },
+        (again, to, change) -> {
           TableValue destination = table(again, 1);
           if (!destination.schema().equals(schema) || !table(again, SOURCE).equals(source)) {
             throw TableException.invalid("a table has been changed meanwhile; try again");
           }
-          long rows = source.version().liveRows();
-          tables.stored.apply(again, 1, destination, new Workspace.RowChange(part, rows, false));
+          tables.stored.apply(again, 1, destination, change);
           tables.stored.drop(again, SOURCE);
           to.integer(rows);
         });

@@ -97,13 +97,24 @@ public final class TableService implements AutoCloseable {
    * task's result. A write completes even if its client leaves.
    */
   <T> void await(Request request, Query query, Supplier<T> task, QueryRunner.Finish<T> finish) {
-    runner.await(
-        request,
-        query.budget(),
-        request.hasFlag(CommandFlags.WRITE) ? Mode.PARALLEL_WRITE : Mode.PARALLEL,
-        running -> TableAccess.computing(task),
-        (again, out, result) -> TableAccess.refusing(() -> finish.run(again, out, result)),
-        () -> {});
+    await(request, query, task, finish, () -> {});
+  }
+
+  /** The same, with an action that runs in any case, when the task no longer does. */
+  <T> void await(
+      Request request, Query query, Supplier<T> task, QueryRunner.Finish<T> finish, Runnable last) {
+    try {
+      runner.await(
+          request,
+          query.budget(),
+          request.hasFlag(CommandFlags.WRITE) ? Mode.PARALLEL_WRITE : Mode.PARALLEL,
+          running -> TableAccess.computing(task),
+          (again, out, result) -> TableAccess.refusing(() -> finish.run(again, out, result)),
+          last);
+    } catch (RuntimeException refused) {
+      last.run();
+      throw refused;
+    }
   }
 
   /**

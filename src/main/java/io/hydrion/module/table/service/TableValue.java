@@ -1,5 +1,6 @@
 package io.hydrion.module.table.service;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.KeyLookup;
@@ -21,6 +22,7 @@ import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -96,6 +98,29 @@ public record TableValue(Table version, long identity) implements ObjectValue {
       TableValue trial = fork();
       KeyLookup.checkAdded(trial.version, trial.with(part).version);
     }
+  }
+
+  /**
+   * Checks the keys of rows to insert, and returns what is left to check for a later version. That
+   * takes time only for the rows that the table has gained since.
+   */
+  Consumer<TableValue> checkKeysAhead(TableLog.Part part, long rows, Budget memory) {
+    if (schema().keys().isEmpty()) {
+      return later -> {};
+    }
+    memory.reserve(
+        Table.INDEXED_ROW_BYTES * rows * (schema().keys().size() + version.indexed().size()));
+    TableValue empty = fork();
+    Table trial = empty.with(part).version;
+    KeyLookup.checkAdded(empty.version, trial);
+    return later -> {
+      if (later.numbering() == numbering() && later.version.nextRow() - version.nextRow() <= rows) {
+        KeyLookup.checkAgainst(
+            later.version.snapshot(), version.nextRow(), trial, row -> row >= Table.FORK_ROW);
+      } else {
+        later.checkKeys(part);
+      }
+    };
   }
 
   /** Identifies the versions of a table in which each row has the same number. */

@@ -1,12 +1,14 @@
 package io.hydrion.module.table.service;
 
 import io.hydrion.execution.Request;
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.cpu.TableUpdates;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.format.TableLog;
 import io.hydrion.module.table.format.TableLog.Part;
 import io.hydrion.module.table.service.TableChanges.Built;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,8 +21,27 @@ sealed interface Workspace permits StoredTables, PrivateTables {
    * The rows that a statement deletes and inserts.
    *
    * @param hasRead whether they depend on the rows that the table had
+   * @param keyCheck fails if the change would violate a key of a stored table
    */
-  record RowChange(Part part, long inserted, boolean hasRead) {
+  record RowChange(Part part, long inserted, boolean hasRead, Consumer<TableValue> keyCheck) {
+    RowChange(Part part, long inserted, boolean hasRead) {
+      this(part, inserted, hasRead, table -> table.checkKeys(part));
+    }
+
+    /**
+     * Does the slow part of an insertion into a version of a stored table, without its lock.
+     *
+     * @param isLogged whether the log or a replica will need the record
+     */
+    static RowChange insertion(
+        TableValue table, Part part, long rows, boolean isLogged, Budget memory) {
+      Consumer<TableValue> keyCheck = table.checkKeysAhead(part, rows, memory);
+      if (isLogged) {
+        part.bytes();
+      }
+      return new RowChange(part, rows, false, keyCheck);
+    }
+
     static RowChange of(TableValue table, TableUpdates.Change rows, boolean hasRead) {
       return new RowChange(
           table.decode(TableLog.change(rows.deleted(), rows.inserted())),

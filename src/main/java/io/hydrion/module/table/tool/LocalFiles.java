@@ -1,7 +1,6 @@
 package io.hydrion.module.table.tool;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.hydrion.memory.Heap;
 import io.hydrion.module.table.format.ByteSource;
 import io.hydrion.module.table.format.Spool;
 import java.io.Closeable;
@@ -135,13 +134,6 @@ public final class LocalFiles implements Spool, Closeable {
     @Override
     public long length() {
       return length;
-    }
-
-    @Override
-    public ByteBuffer readInside(long offset, int size) {
-      ByteBuffer bytes = ByteBuffer.wrap(Heap.newBytes(size));
-      copy(offset, size, bytes);
-      return bytes.flip();
     }
 
     @Override

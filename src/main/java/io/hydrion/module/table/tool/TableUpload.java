@@ -23,11 +23,13 @@ import io.hydrion.module.table.format.TableLog;
 import io.hydrion.module.table.plan.Field;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespReader.ReplyError;
+import io.hydrion.tool.RespConnection.Streamed;
 import io.hydrion.tool.ShellSession;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.hydrion.util.text.Printable;
 import io.hydrion.util.time.Clock;
+import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -283,7 +285,7 @@ public final class TableUpload {
   private boolean tryLoad(TableFile.Excerpt excerpt, String staging) {
     List<String> words = new ArrayList<>(List.of("TABLE.LOAD", staging, "XX"));
     excerpt.options().forEach(word -> words.add(bytes(word)));
-    Object reply = execute(words, excerpt.file());
+    Object reply = execute(words, new Streamed(excerpt.length(), excerpt::stream));
     if (reply instanceof ReplyError error && error.message().matches("(?s)(ERR|OOM) .*")) {
       return false;
     }
@@ -341,8 +343,9 @@ public final class TableUpload {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    countRows(
-        execute(List.of("TABLE.LOAD", to, "XX", "FORMAT", "ARROW"), stream.toByteArray()), to);
+    byte[] file = stream.toByteArray();
+    Streamed data = new Streamed(file.length, () -> new ByteArrayInputStream(file));
+    countRows(execute(List.of("TABLE.LOAD", to, "XX", "FORMAT", "ARROW"), data), to);
   }
 
   // ---- replies
@@ -391,7 +394,7 @@ public final class TableUpload {
     return checked(execute(List.of(words), null));
   }
 
-  private Object execute(List<String> words, byte @Nullable [] data) {
+  private Object execute(List<String> words, @Nullable Streamed data) {
     try {
       return session.execute(words, data);
     } catch (IOException e) {

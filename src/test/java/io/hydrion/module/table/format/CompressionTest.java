@@ -45,13 +45,16 @@ class CompressionTest {
     byte[] data = new byte[1 << 20];
     ByteBuffer block = ByteBuffer.wrap(compress(codec, data));
     Budget memory = new Budget(8 << 20);
+    PooledArrays arrays = new PooledArrays(memory);
 
     for (long lie : new long[] {-2, 0, 10, data.length - 1, data.length + 1, 1 << 30, 1L << 40}) {
-      assertThatThrownBy(() -> codec.decompress(block, lie, memory, () -> {}))
+      assertThatThrownBy(() -> codec.decompress(block, lie, memory, arrays::take))
           .as("%d", lie)
           .hasMessageContaining("announces");
+      arrays.releaseAll();
     }
-    assertThat(codec.decompress(block, data.length, memory, () -> {})).isEqualTo(data);
+    assertThat(codec.decompress(block, data.length, memory, arrays::take))
+        .isEqualTo(ByteBuffer.wrap(data));
     assertThat(memory.bytes()).isEqualTo(data.length);
   }
 }

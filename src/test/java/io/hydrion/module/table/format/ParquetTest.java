@@ -112,7 +112,7 @@ class ParquetTest {
     StringBuilder rows = new StringBuilder("i,list,s\n");
     int splits = file.splits(file.schema()).size();
     for (int i = 0; i < splits; i++) {
-      byte[] excerpt = Objects.requireNonNull(file.excerpt(i, i + 1)).file();
+      byte[] excerpt = Objects.requireNonNull(file.excerpt(i, i + 1)).stream().readAllBytes();
       rows.append(TestFiles.csv(TestFiles.open(excerpt)).replace("i,list,s\n", ""));
     }
     assertThat(splits).isGreaterThan(1);
