@@ -5,9 +5,12 @@ import io.hydrion.util.Bytes;
 import io.trino.tpch.LineItem;
 import io.trino.tpch.TpchTable;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
 import java.io.Writer;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.Connection;
@@ -16,6 +19,7 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
@@ -38,7 +42,10 @@ import redis.clients.jedis.Jedis;
  * keeps the generated files for further runs.
  */
 public final class LoadBenchmark {
-  /** TABLE.LOAD takes up to 512 MB, so it gets files of at most this many rows, one by one. */
+  /**
+   * A larger file repeats this many rows. TABLE.LOAD takes up to 512 MB, so it gets the file with
+   * those rows several times. That file also warms up each way of loading.
+   */
   private static final long PART_ROWS = 2_000_000;
 
   private static final String CHECK =
@@ -53,14 +60,19 @@ public final class LoadBenchmark {
       List.of(System.getenv().getOrDefault("HYDRION_COMMAND", "./hydrion").split(" "));
 
   private final long rows;
+  private final long partRows;
   private final int rounds;
   private final Path folder;
   private final Statement duck;
   private final int port;
   private final Process server;
 
-  private interface Load {
+  private interface Clear {
     void run() throws Exception;
+  }
+
+  private interface Load {
+    void run(long rows) throws Exception;
   }
 
   /** The median of the rounds: elapsed and CPU seconds, and the slowest PING in milliseconds. */
@@ -68,6 +80,10 @@ public final class LoadBenchmark {
 
   private LoadBenchmark(long rows, int rounds, Path folder, Statement duck) throws IOException {
     this.rows = rows;
+    partRows = Math.min(rows, PART_ROWS);
+    if (rows % partRows != 0) {
+      throw new IllegalArgumentException("more rows must be a multiple of " + PART_ROWS);
+    }
     this.rounds = rounds;
     this.folder = folder;
     this.duck = duck;
@@ -125,20 +141,28 @@ public final class LoadBenchmark {
         .start();
   }
 
-  /** Returns the file that has a range of the rows. */
-  private Path file(long from, long to, String format) {
-    return folder.resolve("lineitem-" + from + "-" + to + "." + format);
+  private Path file(long size, String format) {
+    return folder.resolve("lineitem-0-" + size + "." + format);
   }
 
   private void generate() throws IOException, SQLException {
-    if (Files.exists(file(0, rows, "csv"))) {
-      return;
+    if (!Files.exists(file(partRows, "csv"))) {
+      generatePart();
     }
+    if (!Files.exists(file(rows, "csv"))) {
+      String part = "'" + file(partRows, "parquet") + "'";
+      write(
+          rows,
+          "FROM read_parquet(%s)".formatted(Collections.nCopies((int) (rows / partRows), part)));
+    }
+  }
+
+  private void generatePart() throws IOException, SQLException {
     Path text = folder.resolve("lineitem.tbl");
     try (Writer out = Files.newBufferedWriter(text)) {
       Iterator<LineItem> items =
-          TpchTable.LINE_ITEM.createGenerator(rows / 5.9e6 + 0.01, 1, 1).iterator();
-      for (long row = 0; row < rows; row++) {
+          TpchTable.LINE_ITEM.createGenerator(partRows / 5.9e6 + 0.01, 1, 1).iterator();
+      for (long row = 0; row < partRows; row++) {
         out.write(items.next().toLine().replaceFirst("\\|$", "\n"));
       }
     }
@@ -151,27 +175,21 @@ public final class LoadBenchmark {
     duck.execute("CREATE TABLE t (" + columns + ")");
     duck.execute("COPY t FROM '" + text + "' (FORMAT csv, DELIMITER '|', HEADER false)");
     Files.delete(text);
-    for (String format : List.of("parquet", "csv")) {
-      for (long from = 0; rows > PART_ROWS && from < rows; from += PART_ROWS) {
-        write(from, Math.min(rows, from + PART_ROWS), format);
-      }
-      write(0, rows, format);
-    }
+    write(partRows, "FROM t");
     duck.execute("DROP TABLE t");
   }
 
-  private void write(long from, long to, String format) throws SQLException {
-    duck.execute(
-        "COPY (FROM t WHERE rowid >= %s AND rowid < %s) TO '%s'"
-            .formatted(from, to, file(from, to, format)));
+  private void write(long size, String query) throws SQLException {
+    for (String format : List.of("parquet", "csv")) {
+      duck.execute("COPY (%s) TO '%s'".formatted(query, file(size, format)));
+    }
   }
 
   private void compare(String format) throws Exception {
-    Path whole = file(0, rows, format);
     Cost theirs =
         measure(
             () -> duck.execute("DROP TABLE IF EXISTS t"),
-            () -> duck.execute("CREATE TABLE t AS FROM '" + whole + "'"));
+            size -> duck.execute("CREATE TABLE t AS FROM '" + file(size, format) + "'"));
     List<String> expected = new ArrayList<>();
     try (ResultSet answer = duck.executeQuery(CHECK)) {
       answer.next();
@@ -183,24 +201,42 @@ public final class LoadBenchmark {
     print(format, "DuckDB", theirs, theirs);
     try (Jedis client = connect()) {
       Load command =
-          () -> {
-            for (long from = 0; from < rows; from += PART_ROWS) {
-              byte[] part =
-                  Files.readAllBytes(file(from, Math.min(rows, from + PART_ROWS), format));
-              client.sendCommand(() -> Bytes.of("TABLE.LOAD"), Bytes.of("t"), part);
+          size -> {
+            for (long sent = 0; sent < size; sent += partRows) {
+              send(file(partRows, format));
             }
           };
       print(format, "TABLE.LOAD", measure(() -> client.del("t"), command), theirs);
       check(client, expected);
       Load tool =
-          () -> {
-            if (start("table", "load", "-p", "" + port, whole.toString(), "t").waitFor() != 0) {
+          size -> {
+            if (start("table", "load", "-p", "" + port, "" + file(size, format), "t").waitFor()
+                != 0) {
               throw new IllegalStateException(Files.readString(folder.resolve("table.log")));
             }
           };
       print(format, "hydrion table load", measure(() -> client.del("t"), tool), theirs);
       check(client, expected);
       client.del("t");
+    }
+  }
+
+  /** Runs TABLE.LOAD without reading the file into memory, which Jedis would need. */
+  private void send(Path file) throws IOException {
+    try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), port);
+        InputStream in = Files.newInputStream(file)) {
+      socket.setTcpNoDelay(true);
+      OutputStream out = socket.getOutputStream();
+      out.write(Bytes.of("*3\r\n$10\r\nTABLE.LOAD\r\n$1\r\nt\r\n$" + Files.size(file) + "\r\n"));
+      byte[] buffer = new byte[256 << 10];
+      for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
+        out.write(buffer, 0, n);
+      }
+      out.write(Bytes.of("\r\nQUIT\r\n"));
+      String reply = Bytes.string(socket.getInputStream().readAllBytes());
+      if (!reply.matches("(?s)[:*].*")) {
+        throw new IOException(reply);
+      }
     }
   }
 
@@ -230,7 +266,7 @@ public final class LoadBenchmark {
   }
 
   /** Runs a load once to warm up, and then for each round. */
-  private Cost measure(Load clear, Load load) throws Exception {
+  private Cost measure(Clear clear, Load load) throws Exception {
     List<Cost> costs = new ArrayList<>();
     try (Jedis other = connect()) {
       for (int round = -1; round < rounds; round++) {
@@ -247,7 +283,7 @@ public final class LoadBenchmark {
                 pingNanosMax.accumulateAndGet(System.nanoTime() - sent, Math::max);
               };
           var unused = pings.scheduleWithFixedDelay(ping, 0, 10, TimeUnit.MILLISECONDS);
-          load.run();
+          load.run(round < 0 ? partRows : rows);
         }
         costs.add(
             new Cost(

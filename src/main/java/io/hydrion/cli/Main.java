@@ -12,6 +12,8 @@ import io.hydrion.module.table.tool.TableTool;
 import io.hydrion.tool.Tool;
 import io.hydrion.util.Version;
 import io.hydrion.util.text.Spelling;
+import io.netty.util.internal.logging.InternalLoggerFactory;
+import io.netty.util.internal.logging.JdkLoggerFactory;
 import java.io.PrintStream;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -80,15 +82,20 @@ public final class Main {
       System.exit(serve.run());
     }
     try {
-      // Reading the options of all tools would take longer than loading a small file.
       System.exit(
           words.getFirst().equals("table")
-              ? run(new TableTool(System.out, System.err, System.in), options)
+              ? runTable(options)
               : execute(commandLine(serve), words));
     } catch (ConfigException e) { // the file with the tools' default password is unusable
       System.err.println(e.getMessage());
       System.exit(1);
     }
+  }
+
+  /** Reading the options of all tools, or starting Log4j, would take longer than most loads. */
+  private static int runTable(List<String> options) {
+    InternalLoggerFactory.setDefaultFactory(JdkLoggerFactory.INSTANCE);
+    return run(new TableTool(System.out, System.err, System.in), options);
   }
 
   /**

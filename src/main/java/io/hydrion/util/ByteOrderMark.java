@@ -11,11 +11,14 @@ import org.jspecify.annotations.Nullable;
 /** The byte order marks that editors and shells on Windows put at the start of a text file. */
 public enum ByteOrderMark {
   UTF8("\357\273\277", UTF_8),
+  /** Comes before UTF-16, whose mark it begins with. */
+  UTF32LE("\377\376\0\0", Charset.forName("UTF-32LE")),
+  UTF32BE("\0\0\376\377", Charset.forName("UTF-32BE")),
   UTF16LE("\377\376", StandardCharsets.UTF_16LE),
   UTF16BE("\376\377", StandardCharsets.UTF_16BE);
 
   /** The length of the longest mark, in bytes. */
-  public static final int LENGTH_MAX = 3;
+  public static final int LENGTH_MAX = 4;
 
   private final String bytes;
   private final Charset charset;
@@ -29,7 +32,7 @@ public enum ByteOrderMark {
   public static @Nullable ByteOrderMark of(byte[] file) {
     String head =
         new String(file, 0, Math.min(file.length, LENGTH_MAX), StandardCharsets.ISO_8859_1);
-    return Stream.of(values()).filter(mark -> head.startsWith(mark.bytes)).findAny().orElse(null);
+    return Stream.of(values()).filter(mark -> head.startsWith(mark.bytes)).findFirst().orElse(null);
   }
 
   /** Returns a file that has a mark as UTF-8 without one, and any other file unchanged. */

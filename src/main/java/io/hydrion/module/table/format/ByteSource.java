@@ -53,28 +53,41 @@ public interface ByteSource {
   }
 
   /** Returns a stream of the bytes from an offset on. */
-  default InputStream stream(long offset) {
-    return new InputStream() {
-      private long position = offset;
+  default Stream stream(long offset) {
+    return new Stream(this, offset);
+  }
 
-      @Override
-      public int read() {
-        return available() == 0 ? -1 : ByteSource.this.read(position++, 1).get() & 0xff;
-      }
+  /** Reads a file in order. Not thread-safe. */
+  final class Stream extends InputStream {
+    private final ByteSource file;
+    private long position;
 
-      @Override
-      public int read(byte[] to, int at, int length) {
-        int n = Math.min(length, available());
-        copy(position, n, ByteBuffer.wrap(to, at, n));
-        position += n;
-        return n == 0 && length > 0 ? -1 : n;
-      }
+    private Stream(ByteSource file, long position) {
+      this.file = file;
+      this.position = position;
+    }
 
-      @Override
-      public int available() {
-        return (int) Math.min(Integer.MAX_VALUE, length() - position);
-      }
-    };
+    long position() {
+      return position;
+    }
+
+    @Override
+    public int read() {
+      return available() == 0 ? -1 : file.read(position++, 1).get() & 0xff;
+    }
+
+    @Override
+    public int read(byte[] to, int at, int length) {
+      int n = Math.min(length, available());
+      file.copy(position, n, ByteBuffer.wrap(to, at, n));
+      position += n;
+      return n == 0 && length > 0 ? -1 : n;
+    }
+
+    @Override
+    public int available() {
+      return (int) Math.min(Integer.MAX_VALUE, file.length() - position);
+    }
   }
 
   /** Returns a view of a range that is known to lie within the file. */

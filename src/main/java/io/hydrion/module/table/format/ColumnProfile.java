@@ -121,7 +121,7 @@ final class ColumnProfile {
     isDouble &= other.isDouble;
     wholeDigits = Math.max(wholeDigits, other.wholeDigits);
     scale = Math.max(scale, other.scale);
-    isDecimal &= other.isDecimal && wholeDigits + scale <= Type.MAX_PRECISION;
+    isDecimal &= other.isDecimal;
     hasTime |= other.hasTime;
     hasZone |= other.hasZone;
     if (other.nullMarker != null) {
@@ -165,7 +165,7 @@ final class ColumnProfile {
     isInteger = isInteger && Bytes.isLong(text, start, value.length());
     wholeDigits = Math.max(wholeDigits, whole == 1 && text[first] == '0' ? 0 : whole);
     scale = Math.max(scale, fraction);
-    isDecimal = isDecimal && exponent == end && wholeDigits + scale <= Type.MAX_PRECISION;
+    isDecimal = isDecimal && exponent == end;
     boolean isShort = exponent == end && whole + fraction <= Decimals.digits(Type.F64);
     isDouble = isDouble && (isShort || (point < end && ExactValues.isKeptByDouble(value.text())));
   }
@@ -225,7 +225,11 @@ final class ColumnProfile {
       return Type.BOOL;
     } else if (isInteger) {
       return Type.I64;
+    } else if (isDouble) {
+      return Type.F64;
     }
-    return isDouble ? Type.F64 : Type.decimal(Type.MAX_PRECISION, scale);
+    return wholeDigits + scale > Type.MAX_PRECISION
+        ? Type.NUMERIC
+        : Type.decimal(Type.MAX_PRECISION, scale);
   }
 }

@@ -26,6 +26,9 @@ final class CsvScanner implements AutoCloseable {
   private static final long LOW_BITS = 0x0101010101010101L;
   private static final long HIGH_BITS = 0x8080808080808080L;
 
+  /** Multiplying by this moves the high bits of all bytes into the highest byte. */
+  private static final long GATHER = 0x0002040810204081L;
+
   /** In {@link #doubledQuotes}, marks a field that is not in quotes. */
   private static final int UNQUOTED = -1;
 
@@ -128,7 +131,7 @@ final class CsvScanner implements AutoCloseable {
     if (at == end && position == limit) {
       return false;
     }
-    while (!split()) {
+    while (!trySplitPlain() && !split()) {
       moveWindow();
     }
     return true;
@@ -167,6 +170,60 @@ final class CsvScanner implements AutoCloseable {
     at = window.arrayOffset();
     end = at + window.capacity();
     position += window.capacity();
+  }
+
+  /**
+   * Splits the next record if it has no quote, and ends well before the window does. Unlike {@link
+   * #split}, it has no branch that depends on the length of a field.
+   */
+  private boolean trySplitPlain() {
+    int field = 0;
+    int start = at;
+    for (int block = at; !trims && block < end - Long.SIZE; block += Long.SIZE) {
+      if (field >= Schema.COLUMNS_MAX - Long.SIZE) {
+        return false;
+      }
+      for (long found = candidates(block); found != 0; found &= found - 1) {
+        int i = block + Long.numberOfTrailingZeros(found);
+        byte b = text[i];
+        if (ends(delimiter, b)) {
+          starts[field] = start;
+          ends[field] = i;
+          doubledQuotes[field++] = UNQUOTED;
+          start = i + 1;
+          if (b != delimiter) {
+            at = b == '\r' && text[start] == '\n' ? start + 1 : start;
+            size = field;
+            line = nextLine++;
+            return true;
+          }
+        } else if (b == quote) {
+          return false;
+        }
+      }
+    }
+    return false;
+  }
+
+  /** Returns a bit for each of 64 bytes that may be a delimiter, a quote or a line break. */
+  private long candidates(int block) {
+    long delimiters = LOW_BITS * (delimiter & 0xff);
+    long quotes = LOW_BITS * (quote & 0xff);
+    long found = 0;
+    for (int i = 0; i < Long.SIZE; i += Long.BYTES) {
+      long word = Bytes.getLong(text, block + i);
+      long bytes = matches(word, delimiters) | (((word ^ quotes) - LOW_BITS) & ~word & HIGH_BITS);
+      found |= ((bytes * GATHER) >>> 56) << i;
+    }
+    return found;
+  }
+
+  /**
+   * Sets the high bit of each byte that is that of an ASCII pattern, or a control character up to
+   * CR. It may also set those of bytes behind such a one.
+   */
+  private static long matches(long word, long pattern) {
+    return (((word ^ pattern) - LOW_BITS) | (word - LOW_BITS * ('\r' + 1))) & ~word & HIGH_BITS;
   }
 
   /**
@@ -238,11 +295,7 @@ final class CsvScanner implements AutoCloseable {
     long pattern = LOW_BITS * (character & 0xff);
     int i = from;
     while (i <= end - Long.BYTES) {
-      // Test eight bytes at once. The lowest bit is that of the first byte that is equal, or is a
-      // control character up to '\r'.
-      long word = Bytes.getLong(text, i);
-      long other = word ^ pattern;
-      long found = ((other - LOW_BITS) | (word - LOW_BITS * ('\r' + 1))) & ~word & HIGH_BITS;
+      long found = matches(Bytes.getLong(text, i), pattern);
       if (found == 0) {
         i += Long.BYTES;
         continue;

@@ -218,8 +218,11 @@ public final class FieldRows {
 
     /** Adds the columns, in the order of their names, and builds the schema. */
     public Schema complete(Schema.Builder schema) {
+      // Fields with more than 18 digits stay TEXT, which stored views of them rely on.
       profiles.forEach(
-          (name, profile) -> schema.nullable(name, isObject(name) ? Type.TEXT : profile.type()));
+          (name, profile) ->
+              schema.nullable(
+                  name, isObject(name) || profile.type().isNumeric() ? Type.TEXT : profile.type()));
       return schema.build();
     }
 

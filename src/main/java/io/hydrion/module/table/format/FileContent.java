@@ -12,13 +12,12 @@ import java.io.Writer;
 import java.nio.ByteBuffer;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
+import java.util.Map;
 import java.util.regex.Pattern;
-import java.util.zip.GZIPInputStream;
 import org.jspecify.annotations.Nullable;
 
 /** Gets at the content of a file: it unpacks it, decodes its text, and tells its format. */
 final class FileContent {
-  private static final int BUFFER = 64 << 10;
   private static final int HEAD_BYTES = 256;
   private static final int TAR_MAGIC_OFFSET = 257;
   private static final String GZIP = "\37\213";
@@ -28,6 +27,13 @@ final class FileContent {
       Pattern.compile(GZIP + "|PK\3\4|\320\317\21\340|\\(\265/\375|BZh.1AY&SY|\375" + "7zXZ");
 
   private static final Pattern JSON = Pattern.compile("\\s*(\\[\\s*)?\\{\\s*[\"}]");
+
+  /** The encoding to suggest in an error, by which of a text's first four bytes are zero. */
+  private static final Map<String, String> WIDE_ENCODINGS =
+      Map.of("x0x0", "UTF-16LE", "0x0x", "UTF-16BE", "x000", "UTF-32LE", "000x", "UTF-32BE");
+
+  /** Before version 0.15, an Arrow stream began with the length and the root of its schema. */
+  private static final Pattern OLD_ARROW = Pattern.compile("(?s)...\0[\4\10\14\20\24\30\34]\0\0\0");
 
   private FileContent() {}
 
@@ -48,7 +54,7 @@ final class FileContent {
     if (!file.has(0, GZIP)) {
       return file;
     }
-    try (InputStream in = new GZIPInputStream(file.stream(0), BUFFER)) {
+    try (InputStream in = new WholeGzipStream(file)) {
       return spool.keep(in::transferTo);
     } catch (IOException e) {
       throw TableException.format("the gzip file ends too early, or is damaged");
@@ -60,11 +66,12 @@ final class FileContent {
     ByteOrderMark mark = mark(text);
     Charset encoding = mark == null ? options.encoding() : mark.charset();
     if (encoding == null) {
-      String head = head(text, 0);
-      if (head.matches("(?s)([^\0]\0[^\0]\0|\0[^\0]\0[^\0]).*")) {
+      String zeros = head(text, 0).replaceAll("[^\0]", "x").replace('\0', '0');
+      String wide = WIDE_ENCODINGS.get(zeros.substring(0, Math.min(4, zeros.length())));
+      if (wide != null) {
         throw TableException.format(
             "the file begins with zero bytes: if it is a text, give its encoding, such as %s",
-            options.spell("ENCODING", "UTF-16LE"));
+            options.spell("ENCODING", wide));
       }
     }
     if (encoding == null || encoding.equals(StandardCharsets.UTF_8)) {
@@ -107,10 +114,9 @@ final class FileContent {
             && (file.has(4, "\25") || file.has(file.length() - 4, ParquetReader.MAGIC)))) {
       return LoadOptions.Format.PARQUET;
     }
-    // Before version 0.15, an Arrow stream began with the length and the root of its schema.
     return file.has(0, ArrowReader.FILE_MAGIC + "\0")
             || file.has(0, "\377\377\377\377")
-            || (file.has(3, "\0") && file.has(5, "\0\0\0"))
+            || OLD_ARROW.matcher(head(file, 0)).lookingAt()
         ? LoadOptions.Format.ARROW
         : null;
   }

@@ -22,6 +22,7 @@ import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -297,7 +298,7 @@ final class JsonLinesReader extends TableFile implements TableFile.Split {
               new CsvScanner.Value(text.array(), text.arrayOffset(), text.capacity(), true);
           visitor.member(name, kind, value, start.getLineNr());
         } else {
-          byte[] text = Bytes.utf8(json.getText());
+          byte[] text = utf8(json.getText());
           visitor.member(
               name, kind, new CsvScanner.Value(text, 0, text.length, true), start.getLineNr());
         }
@@ -310,5 +311,15 @@ final class JsonLinesReader extends TableFile implements TableFile.Split {
           name == null ? "" : ", member '" + Printable.abbreviate(name, Schema.NAME_MAX) + "'",
           String.valueOf(e.getMessage()));
     }
+  }
+
+  private static byte[] utf8(String text) {
+    byte[] bytes = Bytes.utf8(text);
+    // What has no UTF-8 has become a question mark.
+    if (Bytes.indexOf(bytes, 0, bytes.length, '?') >= 0
+        && !StandardCharsets.UTF_8.newEncoder().canEncode(text)) {
+      throw TableException.value("the string has half of a surrogate pair, which is no character");
+    }
+    return bytes;
   }
 }

@@ -6,6 +6,7 @@ import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.util.Bytes;
 import java.nio.charset.Charset;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -50,6 +51,16 @@ public record LoadOptions(
     } catch (IllegalArgumentException e) {
       throw TableException.invalid("unknown encoding '%s'", name);
     }
+  }
+
+  /** Returns the arguments of TABLE.LOAD that stand for these options. */
+  public List<String> arguments() {
+    List<String> words = new ArrayList<>(csv.arguments());
+    words.addAll(format == null ? List.of() : List.of("FORMAT", format.name()));
+    words.addAll(encoding == null ? List.of() : List.of("ENCODING", encoding.name()));
+    types.forEach((name, type) -> words.addAll(List.of("TYPE", name, type.toString())));
+    words.addAll(syntax == Syntax.TOOL ? List.of("TOOL") : List.of());
+    return words;
   }
 
   /** Spells an option of TABLE.LOAD as this user has to type it, for a message. */

@@ -66,7 +66,7 @@ final class TextCopyDecoder extends CopyDecoder {
     } else if (mark != null) {
       throw new PostgresException(
           PostgresException.NOT_UTF8,
-          "the data are UTF-16: convert them to UTF-8, or use hydrion table load");
+          "the data are UTF-16 or UTF-32: convert them to UTF-8, or use hydrion table load");
     }
   }
 

@@ -26,13 +26,20 @@ import org.jspecify.annotations.Nullable;
  * @param ticket the index of the ticket of a COPY's SQL transaction, or 0
  */
 record LoadArguments(
-    int data, boolean replaces, boolean mustExist, LoadOptions options, int ticket) {
+    int data,
+    boolean replaces,
+    boolean mustExist,
+    boolean mustBeNew,
+    LoadOptions options,
+    int ticket) {
   private static final int VALUE_LENGTH_MAX = 4 * Schema.NAME_MAX;
 
   static LoadArguments parse(Request request) {
     int data = 0;
     boolean replaces = false;
     boolean mustExist = false;
+    boolean mustBeNew = false;
+    boolean isTool = false;
     int ticket = 0;
     LoadOptions.Format format = null;
     String delimiter = null;
@@ -52,9 +59,13 @@ record LoadArguments(
       if (request.is(word, "append") || request.is(word, "replace")) {
         given.add("append/replace");
         replaces = request.is(word, "replace");
-      } else if (request.is(word, "xx")) {
-        given.add("xx");
-        mustExist = true;
+      } else if (request.is(word, "nx") || request.is(word, "xx")) {
+        given.add("nx/xx");
+        mustExist = request.is(word, "xx");
+        mustBeNew = !mustExist;
+      } else if (request.is(word, "tool")) {
+        given.add("tool");
+        isTool = true;
       } else if (request.is(word, "transaction")) {
         given.add("transaction");
         ticket = at++;
@@ -103,7 +114,11 @@ record LoadArguments(
     }
     // These are the options of COPY. It cannot say STRICT, since it may be forwarded to a node of
     // an earlier build.
-    if (mustExist && ",".equals(delimiter) && nulls.equals(List.of("")) && decimalMark == null) {
+    if (mustExist
+        && !isTool
+        && ",".equals(delimiter)
+        && nulls.equals(List.of(""))
+        && decimalMark == null) {
       flags.add(CsvOptions.Flag.STRICT);
     }
     CsvOptions csv =
@@ -113,12 +128,13 @@ record LoadArguments(
         data,
         replaces,
         mustExist,
+        mustBeNew,
         new LoadOptions(
             format,
             encoding == null ? null : LoadOptions.encoding(encoding),
             csv,
             types,
-            LoadOptions.Syntax.COMMAND),
+            isTool ? LoadOptions.Syntax.TOOL : LoadOptions.Syntax.COMMAND),
         ticket);
   }
 

@@ -141,6 +141,8 @@ final class TableChanges {
         new TableLoad(request, tables.workspace(request, arguments.ticket()), arguments.replaces());
     if (load.old() == null && arguments.mustExist()) {
       throw new CommandError(Errors.NO_SUCH_KEY);
+    } else if (load.old() != null && arguments.mustBeNew()) {
+      throw new CommandError(EXISTS);
     }
     request.budget().reserve(request.byteCount());
     Query query = tables.query(MILLIS_MAX);

@@ -73,9 +73,9 @@ public final class TableCommands {
           + " [DEVICE <AUTO | GPU | CPU>] [<WITHCURSOR COUNT rows>]";
 
   private static final String LOAD_OPTIONS =
-      " [XX] [DELIMITER delimiter] [QUOTE quote] [HEADER | NOHEADER] [SKIP lines:integer] [NULL"
-          + " text [NULL text ...]] [DATEFORMAT dateformat] [DECIMAL mark] [ENCODING encoding]"
-          + " [PAD] [TRIM] [STRICT] [TYPE column type [TYPE column type ...]]"
+      " [NX | XX] [DELIMITER delimiter] [QUOTE quote] [HEADER | NOHEADER] [SKIP lines:integer]"
+          + " [NULL text [NULL text ...]] [DATEFORMAT dateformat] [DECIMAL mark] [ENCODING"
+          + " encoding] [PAD] [TRIM] [STRICT] [TYPE column type [TYPE column type ...]] [TOOL]"
           + " [TRANSACTION ticket]";
 
   /** The default number of rows that TABLE.CURSOR READ returns. */

@@ -46,8 +46,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Infers a file's columns on the client as TABLE.LOAD would, and uploads it in pieces (decision
- * 145). They are collected under a staging key, which expires if the upload is interrupted.
+ * Sends a file to the server. If it is too large for one TABLE.LOAD, its columns are inferred here,
+ * and its pieces are collected under a staging key, which expires if the upload is interrupted.
  */
 public final class TableUpload {
   /** The size of a batch of decoded rows. */
@@ -58,6 +58,14 @@ public final class TableUpload {
 
   /** An excerpt takes at most this fraction of the server's memory, since its rows take more. */
   private static final int EXCERPTS_IN_MEMORY = 64;
+
+  /** A file that is sent whole takes at most this fraction of the server's memory. */
+  private static final int FILES_IN_MEMORY = 32;
+
+  /** The default of proto-max-bulk-len, and its lowest value. */
+  private static final int BULK_BYTES_MAX = 512 << 20;
+
+  private static final int BULK_BYTES_MIN = 1 << 20;
 
   private static final Duration STAGING = Duration.ofMinutes(10);
 
@@ -83,6 +91,9 @@ public final class TableUpload {
 
   /** The server's reply to INFO memory, or empty if the user may not run INFO. */
   private String memory = "";
+
+  /** The longest argument that the server takes. */
+  private long bulkBytesMax = BULK_BYTES_MAX;
 
   public TableUpload(ShellSession session, String key, LocalFiles files) {
     this.session = session;
@@ -110,29 +121,58 @@ public final class TableUpload {
       if (old == null) {
         refuseView();
       }
-      int threads = Runtime.getRuntime().availableProcessors();
-      Query query =
-          new Query(task -> Thread.ofVirtual().start(task), threads, Budget.NONE, Clock.system());
-      TableFile file = TableFile.open(source, options, query, files);
-      files.begin("checking");
-      Schema schema = old == null ? options.schemaFor(file) : schema(old);
-      options.checkTypes(schema);
       memory = text(session.execute(List.of("INFO", "memory")));
-      List<TableFile.Split> splits = file.splits(schema);
-      if (!memory("maxmemory_policy").matches("|noeviction")) {
-        checkSize(file, schema);
+      if (source.length() > BULK_BYTES_MIN) {
+        readBulkLimit();
       }
-      stage(
-          schema,
-          staging -> upload(file, splits, schema, staging),
-          staging -> commit(staging, old, mode));
-      notes = file.notes();
-      return schema;
+      return source.length() <= Math.min(bulkBytesMax, memoryLimit() / FILES_IN_MEMORY)
+              && tryLoadWhole(source, options, old == null ? Mode.CREATE : mode)
+          ? schema(info(key))
+          : loadInPieces(source, options, old, mode);
     } catch (UncheckedIOException e) {
       throw e.getCause();
     } finally {
       files.end();
     }
+  }
+
+  private void readBulkLimit() throws IOException {
+    List<?> pair = list(session.execute(List.of("CONFIG", "GET", "proto-max-bulk-len")));
+    if (pair.size() == 2) {
+      bulkBytesMax = Math.min(bulkBytesMax, Long.parseLong(text(pair.getLast())));
+    }
+  }
+
+  /** Leaves all work to the server, whose JVM is warm. Returns false if it has refused the file. */
+  private boolean tryLoadWhole(ByteSource source, LoadOptions options, Mode mode) {
+    List<String> words = new ArrayList<>(options.arguments());
+    words.addAll(mode == Mode.CREATE ? List.of("NX") : List.of("XX", mode.name()));
+    files.begin("loading");
+    Object reply = tryLoad(key, new TableFile.Excerpt(List.of(source), words));
+    if (reply instanceof List<?> withNotes) {
+      notes = List.of(text(withNotes.getLast()).split("\\.\n"));
+    }
+    rows = reply == null ? 0 : rowsOf(reply);
+    return reply != null;
+  }
+
+  private Schema loadInPieces(
+      ByteSource source, LoadOptions options, @Nullable Map<String, Object> old, Mode mode) {
+    int threads = Runtime.getRuntime().availableProcessors();
+    Query query =
+        new Query(task -> Thread.ofVirtual().start(task), threads, Budget.NONE, Clock.system());
+    files.end();
+    TableFile file = TableFile.open(source, options, query, files);
+    files.begin("checking");
+    Schema schema = old == null ? options.schemaFor(file) : schema(old);
+    options.checkTypes(schema);
+    List<TableFile.Split> splits = file.splits(schema);
+    stage(
+        schema,
+        staging -> upload(file, splits, schema, staging),
+        staging -> commit(staging, old, mode));
+    notes = file.notes();
+    return schema;
   }
 
   /** Fails if the key is the name of a view, which would hide the table. RENAME does not check. */
@@ -154,10 +194,18 @@ public final class TableUpload {
   }
 
   /**
-   * Checks up front that the table fits into maxmemory. Otherwise, a cache would evict its keys for
-   * batch after batch, only to reject the upload in the end.
+   * Whether the table may not fit into maxmemory, judging by the pieces so far, or because the next
+   * one is large. A cache would evict its keys for piece after piece, only to refuse the last.
    */
-  private void checkSize(TableFile file, Schema schema) throws IOException {
+  private boolean mayNotFit(String staging, long sentBytes, long nextBytes, long allBytes) {
+    return nextBytes > memoryLimit() / FILES_IN_MEMORY
+        || (sentBytes > 0
+            && info(staging).get("bytes") instanceof Long stored
+            && (double) stored / sentBytes * allBytes > memoryLimit());
+  }
+
+  /** Decodes the whole file, and fails unless its rows fit into maxmemory. */
+  private void checkSize(TableFile file, Schema schema) {
     files.begin("measuring");
     long bytes =
         file.map(schema, batch -> TableLog.insertion(batch).length).stream()
@@ -165,9 +213,10 @@ public final class TableUpload {
             .sum();
     long limit = memoryLimit();
     if (bytes > limit) {
-      throw new IOException(
+      throw failure(
           "the table would take about %s bytes, and the server holds %s".formatted(bytes, limit));
     }
+    files.begin("loading");
   }
 
   /** Fills a staging table and commits it, or else deletes it. */
@@ -265,15 +314,30 @@ public final class TableUpload {
    * decoded here, which takes less of the server's memory, and gives an error its line in the file.
    */
   private void upload(TableFile file, List<TableFile.Split> splits, Schema schema, String staging) {
-    long bytesMax = Math.min(EXCERPT_BYTES_MAX, memoryLimit() / EXCERPTS_IN_MEMORY);
+    long bytesMax =
+        Math.min(Math.min(EXCERPT_BYTES_MAX, bulkBytesMax), memoryLimit() / EXCERPTS_IN_MEMORY);
+    long allBytes = splits.stream().mapToLong(TableFile.Split::bytes).sum();
+    long sentBytes = 0;
+    boolean isSafe = memory("maxmemory_policy").matches("|noeviction");
     Rows buffer = new Rows(schema);
     for (int from = 0, to; from < splits.size(); from = to) {
       long bytes = splits.get(from).bytes();
       for (to = from + 1; to < splits.size() && bytes + splits.get(to).bytes() <= bytesMax; to++) {
         bytes += splits.get(to).bytes();
       }
+      if (!isSafe && mayNotFit(staging, sentBytes, bytes, allBytes)) {
+        checkSize(file, schema);
+        isSafe = true;
+      }
+      sentBytes += bytes;
       TableFile.Excerpt excerpt = bytes > bytesMax ? null : file.excerpt(from, to);
-      if (excerpt == null || !tryLoad(excerpt, staging)) {
+      Object reply =
+          excerpt == null || excerpt.length() > bulkBytesMax
+              ? null
+              : tryLoad(staging, excerpt, "XX");
+      if (reply != null) {
+        countRows(reply, staging);
+      } else {
         for (TableFile.Split split : splits.subList(from, to)) {
           split.read(buffer, batch -> send(batch, staging));
         }
@@ -281,21 +345,28 @@ public final class TableUpload {
     }
   }
 
-  /** Returns false if the server has refused the excerpt, and so has added no row. */
-  private boolean tryLoad(TableFile.Excerpt excerpt, String staging) {
-    List<String> words = new ArrayList<>(List.of("TABLE.LOAD", staging, "XX"));
-    excerpt.options().forEach(word -> words.add(bytes(word)));
-    Object reply = execute(words, new Streamed(excerpt.length(), excerpt::stream));
-    if (reply instanceof ReplyError error && error.message().matches("(?s)(ERR|OOM) .*")) {
-      return false;
-    }
-    countRows(reply, staging);
-    return true;
+  /** Returns the reply, or null if the server has refused the file, and so has added no row. */
+  private @Nullable Object tryLoad(String table, TableFile.Excerpt file, String... options) {
+    List<String> words = new ArrayList<>(List.of("TABLE.LOAD", table));
+    words.addAll(List.of(options));
+    file.options().forEach(word -> words.add(bytes(word)));
+    Object reply = execute(words, new Streamed(file.length(), file::stream));
+    // The command is not tried in another way if the table has changed meanwhile.
+    return reply instanceof ReplyError error
+            && error.message().matches("(?s)(ERR|OOM) .*")
+            && !error.message().equals(Errors.NO_SUCH_KEY)
+            && !error.message().endsWith("try again")
+        ? null
+        : reply;
+  }
+
+  private static long rowsOf(Object reply) {
+    return (Long) (checked(reply) instanceof List<?> withNotes ? withNotes.getFirst() : reply);
   }
 
   private void countRows(Object reply, String staging) {
     // The server's notes are about one piece, and those about the whole file are known here.
-    rows += (Long) (checked(reply) instanceof List<?> withNotes ? withNotes.getFirst() : reply);
+    rows += rowsOf(reply);
     keepAlive(staging);
   }
 
@@ -314,7 +385,7 @@ public final class TableUpload {
         boolean isString = column.type().storage() == Type.Storage.BYTES;
         length += Long.BYTES + (isString ? column.pool().length(row) : 0);
       }
-      if (length >= BATCH_BYTES || row == batch.size() - 1) {
+      if (length >= Math.min(BATCH_BYTES, bulkBytesMax / 2) || row == batch.size() - 1) {
         send(all.slice(start, row + 1 - start), to);
         start = row + 1;
         length = 0;

@@ -119,14 +119,15 @@ class CsvTest {
           """
           1_ -2_NA_                              > I64           > 1_-2__
           9223372036854775807                    > I64           >
-          9223372036854775808                    > TEXT          >
+          9223372036854775808                    > NUMERIC       >
           1_00501                                > TEXT          >
           +4930123456                            > TEXT          >
           1_.5_+2.5e3_nan                        > F64           > 1.0_0.5_2500.0_NaN
           0.30000000000000004                    > F64           >
           1.000000000000000056e-01               > F64           > 0.1
           9007199254740993.0_0.5                 > DECIMAL(18,1) >
-          0.1234567890123456789                  > TEXT          >
+          0.1234567890123456789                  > NUMERIC       >
+          123456789012345678_0.5                 > NUMERIC       >
           1e999                                  > TEXT          >
           1e-999                                 > TEXT          >
           Nan_Inf                                > TEXT          >
@@ -199,6 +200,47 @@ class CsvTest {
       assertThat(PlainValues.micros(text, 0, text.length))
           .isEqualTo(date.atTime(23, 59, 58).toEpochSecond(ZoneOffset.UTC) * 1_000_000);
     }
+  }
+
+  @Test
+  void fastPath_readsNumbersAsTheJdkDoes() {
+    Random random = new Random(TestSeed.get());
+    String characters = "0123456789".repeat(5) + "...-/:,\260";
+    for (int i = 0; i < 20_000; i++) {
+      StringBuilder all = new StringBuilder();
+      random.ints(24, 0, characters.length()).forEach(at -> all.append(characters.charAt(at)));
+      int start = random.nextInt(all.length());
+      int end = random.nextInt(start, Math.min(all.length(), start + 15)) + 1;
+      String text = all.substring(start, end);
+      byte[] bytes = Bytes.of(all.toString());
+      assertThat(PlainValues.integer(bytes, start, end))
+          .as(text)
+          .isEqualTo(text.matches("-?\\d+") ? Long.parseLong(text) : PlainValues.NONE);
+      assertThat((Object) PlainValues.toDouble(bytes, start, end))
+          .as(text)
+          .isEqualTo(text.matches("-?\\d+\\.?\\d*") ? Double.parseDouble(text) : Double.NaN);
+    }
+  }
+
+  /** A record is split in another way if it has a quote, or lies at the end of a window. */
+  @Test
+  void recordsOfAnyLength_areSplitAsWritten() {
+    Random random = new Random(TestSeed.get());
+    String characters = "xxxxxxxx-+\t\13\1 é\"";
+    StringBuilder csv = new StringBuilder("a,b\n");
+    List<List<Object>> rows = new ArrayList<>();
+    for (long i = 0; i < 5000; i++) {
+      StringBuilder text = new StringBuilder("-");
+      random
+          .ints(random.nextInt(150), 0, characters.length() - random.nextInt(2))
+          .forEach(at -> text.append(characters.charAt(at)));
+      csv.append(i)
+          .append(',')
+          .append(text)
+          .append(List.of("\n", "\r\n", "\r").get(random.nextInt(3)));
+      rows.add(row(i, Bytes.string(Bytes.utf8(text.toString()))));
+    }
+    assertThat(read(csv.toString())).isEqualTo(rows);
   }
 
   @Test

@@ -9,6 +9,7 @@ import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -61,8 +62,9 @@ class SavedFilesTest extends CommandTest {
           n,s_1,x_#DIV/0!,y                >              > n,s_1,x_#DIV/0!,y   > n is TEXT because of '#DIV/0!' in line 3: if it stands for no value, give NULL '#DIV/0!'
           n,s_1,x_#DIV/0!,y                > NULL #DIV/0! > n,s_1,x_,y          >
           n,s_1.5,x_007,y                  >              > n,s_1.5,x_007,y     > TYPE n NUMERIC
-          n_12345678901234567890.5         >              > n_12345678901234567890.5 > TYPE n NUMERIC
-          n_12345678901234567890.5         > TYPE n NUMERIC > n_12345678901234567890.5 >
+          n_12345678901234567890.5_2       >              > n_12345678901234567890.5_2 >
+          {"n": 12345678901234567890}      >              > n_12345678901234567890 >
+          {"s": "?\\ud83d\\ude00"}          >              > s_?😀                >
           n,s_$5,x_$7,y                    >              > n,s_$5,x_$7,y       > because of '$5' in line 2
           day,s_05.01.2026,x               >              > day,s_2026-01-05,x  > day first
           day,s_05/01/2026,x               >              > day,s_05/01/2026,x  > DATEFORMAT %d/%m/%Y or
@@ -120,6 +122,9 @@ class SavedFilesTest extends CommandTest {
           {"n": "1,200"}           > TYPE n F64       > '1,200' is not a valid F64
           {"id": 1}_7              >                  > line 2: each row must be a JSON object
           {"id": 1, "ID": 2}       >                  > line 1, member 'ID': the object has this member twice
+          {"s": "a"}_{"s": "\\ud83d"} >                > line 2, member 's': the string has half of a surrogate pair
+          {"s": "\\ude00?"}        > TYPE s BYTES     > line 1, member 's': the string has half of a surrogate pair
+          {"a": 1}_{"\\ud83d": 1}  >                  > line 2
           a_1                      > ENCODING none    > unknown encoding 'none'
           """)
   void doubtfulFile_isRefusedWithItsCause(String file, @Nullable String options, String error) {
@@ -154,6 +159,47 @@ class SavedFilesTest extends CommandTest {
     load(("\ufeff" + text).getBytes(UTF_16BE), null);
     load(gzip.toByteArray(), null);
     assertThat(table()).isEqualTo("city,n" + "_Zürich,1".repeat(4));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"UTF-32LE", "UTF-32BE", "UTF-16BE"})
+  void wideText_needsAByteOrderMarkOrItsEncoding(Charset encoding) {
+    String text = "city,n\nZürich,1\n";
+    assertThat(load(text.getBytes(encoding), null)).contains("ENCODING '" + encoding + "'");
+    assertThat(load(text.getBytes(encoding), "ENCODING " + encoding)).isEqualTo("1");
+    assertThat(load(("\ufeff" + text).getBytes(encoding), null)).isEqualTo("1");
+    assertThat(table()).isEqualTo("city,n_Zürich,1_Zürich,1");
+  }
+
+  @Test
+  void gzipWithSeveralMembers_loadsOnlyIfItEndsWithOne() throws IOException {
+    ByteArrayOutputStream gzip = new ByteArrayOutputStream();
+    List<Integer> ends = new ArrayList<>();
+    for (String member : List.of("n\n1\n", "", "2\n")) {
+      try (OutputStream out = new GZIPOutputStream(gzip)) {
+        out.write(Bytes.of(member));
+      }
+      ends.add(gzip.size());
+    }
+    byte[] file = gzip.toByteArray();
+    for (int length = 2; length < file.length; length++) {
+      if (!ends.contains(length)) {
+        assertThat(load(Arrays.copyOf(file, length), null)).as("%d", length).contains("gzip file");
+      }
+    }
+    byte[] damaged = file.clone();
+    damaged[ends.getFirst()]++;
+    assertThat(load(damaged, null)).contains("gzip file");
+    assertThat(load(file, null)).isEqualTo("2");
+    assertThat(load(Arrays.copyOf(file, 512), null)).as("padded with zeros").isEqualTo("2");
+  }
+
+  @Test
+  void nx_keepsAKeyThatExists_andTool_spellsOptionsAsTheToolDoes() {
+    assertThat(load("a,b_ x ,1", "NX TOOL")).contains("--trim");
+    assertThat(load("a,b_y,2", "NX")).startsWith("-BUSYKEY");
+    assertThat(load("a,b_y,2", "NX XX")).startsWith("-ERR");
+    assertThat(table()).isEqualTo("a,b_ x ,1");
   }
 
   @ParameterizedTest

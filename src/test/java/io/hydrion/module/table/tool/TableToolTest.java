@@ -1,6 +1,7 @@
 package io.hydrion.module.table.tool;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
@@ -52,6 +53,7 @@ class TableToolTest {
   @BeforeEach
   void start() {
     server = Hydrion.start(Config.builder().port(0).set("dir", directory.toString()).build());
+    run("CONFIG", "SET", "proto-max-bulk-len", "1800000"); // so that LARGE is sent in pieces
   }
 
   @AfterEach
@@ -112,6 +114,21 @@ class TableToolTest {
     assertThat(err.toString(UTF_8)).contains("checking: ", "loading: ", " % of 1 MiB");
     assertThat(keys()).isEqualTo(List.of("t"));
     assertThat(run("TTL", "t")).isEqualTo(-1L);
+  }
+
+  @Test
+  void fileThatFitsIntoOneCommand_isOnlySent() throws IOException {
+    run("CONFIG", "SET", "proto-max-bulk-len", "512mb");
+    assertThat(load(LARGE + "007,x\n")).isZero();
+
+    assertThat(table()).isEqualTo(LARGE + "007,x\n");
+    assertThat(out.toString(UTF_8)).contains("70001 rows loaded into t\n", "140002: --type n=I64");
+    assertThat(err.toString(UTF_8)).contains("loading: ").doesNotContain("checking: ");
+
+    run("DEL", "t");
+    halfWay = () -> run("TABLE.LOAD", "t", "n,note\n5,mine\n", "REPLACE");
+    assertThat(load(LARGE)).isOne();
+    assertThat(table()).isEqualTo("n,note\n5,mine\n");
   }
 
   @Test
@@ -236,6 +253,28 @@ class TableToolTest {
   void fileThatCannotFit_evictsNothing() throws IOException {
     fillCache("allkeys-lru");
     assertThat(load(incompressible(14))).isOne();
+    assertThat(err.toString(UTF_8)).contains("the table would take about");
+    assertThat((Long) run("DBSIZE")).isGreaterThan(900);
+  }
+
+  @Test
+  void fileThatFitsIntoACache_isNotMeasured() throws IOException {
+    run("CONFIG", "SET", "maxmemory", "128mb", "maxmemory-policy", "allkeys-lru");
+    assertThat(load(LARGE + LARGE.substring(7))).isZero();
+    assertThat(err.toString(UTF_8)).contains("checking: ").doesNotContain("measuring");
+  }
+
+  @Test
+  @Integration
+  void fileOfSmallPiecesThatCannotFit_isRefusedAfterTheFirst() throws Exception {
+    fillCache("allkeys-lru");
+    // A row group of these numbers takes 370 KB in the file, and 120 KB in the table.
+    String rows =
+        new Random(1)
+            .ints(RowGroup.ROWS, 10_000, 75_000)
+            .mapToObj(n -> n + "\n")
+            .collect(joining());
+    assertThat(load("n\n" + rows.repeat(110))).isOne();
     assertThat(err.toString(UTF_8)).contains("the table would take about");
     assertThat((Long) run("DBSIZE")).isGreaterThan(900);
   }
