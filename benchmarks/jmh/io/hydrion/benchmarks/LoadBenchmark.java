@@ -253,9 +253,10 @@ public final class LoadBenchmark {
 
   private Jedis connect() throws IOException, InterruptedException {
     for (int attempts = 1200; attempts > 0 && server.isAlive(); attempts--) {
-      Jedis client = new Jedis("127.0.0.1", port, 600_000);
+      Jedis client = new Jedis("127.0.0.1", port); // connects at its first command
       try {
         client.dbSize();
+        client.getConnection().setSoTimeout(600_000);
         return client;
       } catch (redis.clients.jedis.exceptions.JedisException e) {
         client.close();

@@ -32,7 +32,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads Apache Parquet files. The Hardwood library parses the metadata; every length is validated
- * before that library allocates memory for it (decision 145).
+ * before that library allocates memory for it (decision 145). That takes its internal classes: its
+ * public reader allocates whatever a footer announces, and hides pages and dictionaries.
  */
 final class ParquetReader extends TableFile {
   static final String MAGIC = "PAR1";
