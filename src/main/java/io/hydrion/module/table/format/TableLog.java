@@ -586,8 +586,10 @@ public final class TableLog {
     }
 
     public boolean isDefinition() {
-      return TableLog.isDefinition(
-          ByteBuffer.wrap(bytes()).order(ByteOrder.LITTLE_ENDIAN).getInt());
+      // An insertion need not be encoded to tell.
+      return !onlyInserts
+          && TableLog.isDefinition(
+              ByteBuffer.wrap(bytes()).order(ByteOrder.LITTLE_ENDIAN).getInt());
     }
   }
 

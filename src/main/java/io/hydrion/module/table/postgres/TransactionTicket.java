@@ -1,13 +1,14 @@
 package io.hydrion.module.table.postgres;
 
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The value of the option TRANSACTION, with which a command runs in an SQL transaction (decision
- * 254). The port counts a transaction's changes, and each command first undoes those after {@code
- * step}. So ROLLBACK TO needs no command, and also undoes a change whose reply was lost.
+ * The value of the option TRANSACTION, with which a command runs in an SQL transaction. The port
+ * counts a transaction's changes, and each command first undoes those after {@code step}. So
+ * ROLLBACK TO needs no command, and also undoes a change whose reply was lost.
  *
  * @param id random, because the port may not notice a failover
  * @param step the number of changes that are in effect
@@ -31,6 +32,14 @@ public record TransactionTicket(long id, long step, long savepoint, boolean hasS
         Long.parseLong(parts.group(2)),
         Long.parseLong(parts.group(3)),
         parts.group(4).equals("1"));
+  }
+
+  /**
+   * Returns the error for a change of a view, which all nodes of a sharded cluster must agree on.
+   */
+  public static TableException noViews() {
+    return SqlState.ACTIVE_SQL_TRANSACTION.error(
+        "the views of a sharded cluster cannot be changed in a transaction: turn on autocommit");
   }
 
   @Override

@@ -45,8 +45,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Plans the SQL of one command, with its views and table functions (decision 245). The handler
- * creates it, and a query thread uses it.
+ * Plans the SQL of one command, with its views and table functions. The handler creates it, and a
+ * query thread uses it.
  */
 final class SqlScope {
   /*
@@ -56,6 +56,9 @@ final class SqlScope {
    *
    * A view's query may depend on the order of columns, as SELECT * in a UNION does. So the planner
    * is shown the relations behind a view with the columns that they had at CREATE VIEW.
+   *
+   * Live rows pass through the plan in batches. Copied into a table first, a preview of a million
+   * hashes took 1.4 s, and did not fit into a container of 512 MB.
    */
 
   /**
@@ -87,7 +90,7 @@ final class SqlScope {
     this.query = query;
     isolation = service.sources.newIsolation(request);
     keyTables = new KeyTables(request, isolation);
-    arePrivate = workspace instanceof PrivateTables;
+    arePrivate = !workspace.isShared();
     // Only INSERT with VALUES can be longer than a query. Scanning it would stall the event loop.
     String scanned = statement.length() > SourceText.LENGTH_MAX ? "" : statement;
     dependencies = new Dependencies(name -> workspace.view(request, name), scanned);
@@ -289,10 +292,11 @@ final class SqlScope {
     List<Field> fields = declared(plan);
     List<Expression> values = new ArrayList<>();
     for (Field column : saved) {
-      // A TEXT may since have become a CHAR(n), whose values are trimmed texts.
+      // A TEXT or VARCHAR may since have become the other, or a CHAR(n), whose values are trimmed.
+      Field wanted = new Field(column.name(), column.type(), column.paddedType());
       int position =
           IntStream.range(0, fields.size())
-              .filter(i -> fields.get(i).equals(column) || asText(fields.get(i)).equals(column))
+              .filter(i -> fields.get(i).equals(column) || asText(fields.get(i)).equals(wanted))
               .findFirst()
               .orElse(-1);
       int withZone = fields.indexOf(new Field(column.name(), Type.TIMESTAMPTZ));

@@ -45,7 +45,7 @@ final class TableLoad {
     this.workspace = workspace;
     this.replaces = replaces;
     before = workspace.lookUp(request, 1, true);
-    isLogged = workspace instanceof StoredTables && request.propagation().isLogged();
+    isLogged = workspace.isShared() && request.propagation().isLogged();
   }
 
   /** Returns the definition that the table had at the start, or null if there was no table. */
@@ -73,7 +73,7 @@ final class TableLoad {
     if (before != null && !replaces) {
       // A transaction checks the keys in its own version of the table.
       return new Loaded(
-          workspace instanceof StoredTables
+          workspace.isShared()
               ? RowChange.insertion(before, part, insertion.rows(), isLogged, query.budget())
               : change,
           null,
@@ -94,7 +94,7 @@ final class TableLoad {
     if (loaded.whole != null && Objects.equals(definition(table), old())) {
       byte[] head = TableLog.definition(Definition.of(loaded.whole.version()));
       List<byte[]> parts =
-          workspace instanceof StoredTables
+          workspace.isShared()
               ? List.of(head, StoredTables.bytesToLog(request, loaded.change.part()))
               : List.of();
       workspace.store(request, 1, new Built(loaded.whole, parts), true);

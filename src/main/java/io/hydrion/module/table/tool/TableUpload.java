@@ -48,6 +48,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Sends a file to the server. If it is too large for one TABLE.LOAD, its columns are inferred here,
  * and its pieces are collected under a staging key, which expires if the upload is interrupted.
+ *
+ * <p>Each piece is a valid file, so the server keeps no state of an upload.
  */
 public final class TableUpload {
   /** The size of a batch of decoded rows. */
