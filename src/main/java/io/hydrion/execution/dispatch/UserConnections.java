@@ -59,6 +59,7 @@ public final class UserConnections implements Users.Clients {
 
   @Override
   public void removed(User user) {
+    context.telemetry().users().forget(user);
     forEach(user, this::close);
   }
 

@@ -82,8 +82,7 @@ public final class PauseDetector {
   /** Runs after each period. */
   void check() {
     // A collection between two readings must not look like another kind of pause, so the
-    // collector's
-    // time is read before the clock for the next check, and after it for this one.
+    // collector's time is read before the clock for the next check, and after it for this one.
     long collecting = counters.collecting.getAsLong();
     long now = counters.now.getAsLong();
     long late = now - checkedNanos - periodNanos;

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.Sessions;
 import io.hydrion.execution.session.Usage;
+import io.hydrion.security.acl.User;
 import io.hydrion.security.acl.Users;
 import io.hydrion.util.Bytes;
 import java.util.Map;
@@ -53,16 +54,22 @@ public final class UserStats {
 
   private void add(Session session, Usage pending) {
     String user;
+    User account;
     Usage usage;
     synchronized (session.activity()) { // a change of the user takes its usage first
       user = session.auth().clientUser();
+      account = session.auth().account();
       usage = session.activity().takeUsage(pending);
     }
     if (usage.isEmpty() || user.isEmpty() || session.cluster().isRelayed()) {
       return;
     }
     switch (session.peer()) {
-      case CLIENT -> add(session.isAuthenticated() ? user : OTHERS, usage);
+      case CLIENT -> {
+        // A deleted user's connection may end after another user has got its name.
+        boolean isDeleted = account != null && account != users.find(user);
+        add(session.isAuthenticated() && !isDeleted ? user : OTHERS, usage);
+      }
       // The node that the client is connected to counts its commands and bytes.
       case NODE -> add(user, new Usage(0, usage.nanos(), 0, 0, usage.errors()));
       case REPLICA, PRIMARY -> {}
@@ -79,9 +86,13 @@ public final class UserStats {
     }
   }
 
-  /** Returns the usage of each user since the last reset. Deleted users give up their places. */
+  /** Drops the counts of a user that has been deleted, which frees its place. */
+  public synchronized void forget(User user) {
+    byUser.remove(user.name());
+  }
+
+  /** Returns the usage of each user since the last reset. */
   public Map<String, Usage> all() {
-    byUser.keySet().removeIf(user -> !user.equals(OTHERS) && users.find(user) == null);
     sessions.all().forEach(session -> collect(session, Usage.NONE));
     return new TreeMap<>(byUser);
   }

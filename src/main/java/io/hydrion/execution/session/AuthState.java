@@ -1,7 +1,6 @@
 package io.hydrion.execution.session;
 
 import io.hydrion.security.acl.User;
-import io.hydrion.security.acl.Users;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -96,8 +95,10 @@ public final class AuthState {
    */
   public String clientUser() {
     String forwarded = forwardedUser;
-    String name = forwarded != null ? forwarded : user();
-    return session.isPrimary() || name.equals(Users.NODE) ? "" : name;
+    if (forwarded != null) {
+      return forwarded;
+    }
+    return session.isPrimary() ? "" : user();
   }
 
   /** Logs another node in for one of its clients. The account need not have that client's name. */
