@@ -33,7 +33,7 @@ public final class SlowReportCommand {
   private static final int TIMEOUT_SECONDS_MAX = 3600;
 
   /** How long another node may take to answer, beyond the time for its keys. */
-  private static final int ANSWER_SECONDS = 5;
+  static final int ANSWER_SECONDS = 5;
 
   /** The cluster version from which on a node has this command. */
   private static final int VERSION = 2;

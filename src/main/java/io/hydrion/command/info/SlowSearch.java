@@ -29,6 +29,9 @@ import org.jspecify.annotations.Nullable;
 final class SlowSearch {
   private static final long CANCEL_CHECK_MILLIS = 20;
 
+  /** How long to wait for another call. A node that has asked this one waits only a bit longer. */
+  private static final long PERMIT_WAIT_MILLIS = 1000L * (SlowReportCommand.ANSWER_SECONDS - 2);
+
   private final Telemetry telemetry;
   private final Clock clock;
   private final Options options;
@@ -136,9 +139,13 @@ final class SlowSearch {
   }
 
   private void addKeys(Semaphore permit) throws InterruptedException {
+    long until = clock.monotonicMillis() + PERMIT_WAIT_MILLIS;
     while (!permit.tryAcquire(CANCEL_CHECK_MILLIS, TimeUnit.MILLISECONDS)) {
       if (isCancelled()) {
         throw new CommandError(Errors.INTERRUPTED);
+      } else if (clock.monotonicMillis() >= until) {
+        report.note("", "The keys are left out: another INFO.SLOW is looking at them. Try again.");
+        return;
       }
     }
     try {

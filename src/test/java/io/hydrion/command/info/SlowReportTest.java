@@ -104,6 +104,27 @@ class SlowReportTest {
   }
 
   @Test
+  void deletedUsers_leaveNeitherCountsNorTakenPlaces_evenIfNobodyHasAsked() {
+    for (int i = 0; i < 110; i++) {
+      try (Jedis client = login("u" + i, "+ping")) {
+        client.auth("default", "x"); // which collects the counts
+      }
+      call(admin, "ACL DELUSER u" + i);
+    }
+    try (Jedis client = login("u0", "+ping")) {
+      client.ping();
+      admin.getConnection().sendCommand(Protocol.Command.ACL, "DELUSER", "u0");
+      admin.getConnection().sendCommand(Protocol.Command.ACL, "SETUSER", "u0");
+      admin.getConnection().getMany(2);
+    }
+    try (Jedis client = login("last", "+ping")) {
+      client.auth("default", "x");
+    }
+    await().until(() -> call(admin, "CLIENT LIST").lines().count() == 1);
+    assertThat(users()).contains("user, last,").doesNotContain("user, u0,");
+  }
+
+  @Test
   void otherUsersNamesKeysAndArguments_needTheirPermissions() {
     call(admin, "CONFIG SET slowlog-log-slower-than 0");
     admin.set("secret", "x".repeat(1000));
@@ -146,11 +167,19 @@ class SlowReportTest {
   }
 
   @Test
-  void search_endsWhenItsClientLeaves() {
+  void search_holdsUpAnotherOnlyBriefly_andEndsWhenItsClientLeaves() {
     try (Jedis client = connect()) {
       client.getConnection().sendCommand(() -> Bytes.of("INFO.SLOW"), "HOTKEYS", "SAMPLE", "60");
       client.getConnection().getMany(0);
       await().until(() -> TestServers.engine(server).context().flags().timesEachCommand());
+      var report = CompletableFuture.supplyAsync(() -> call(admin, "INFO.SLOW"));
+      await()
+          .until(
+              () -> {
+                clock.advanceMillis(1000);
+                return report.isDone();
+              });
+      assertThat(report.join()).contains("\ndefault ", "another INFO.SLOW is looking");
     }
     await().until(() -> !TestServers.engine(server).context().flags().timesEachCommand());
   }
