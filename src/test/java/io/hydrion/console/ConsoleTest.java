@@ -345,6 +345,7 @@ class ConsoleTest extends ConsoleFixture {
     }
     open("stores");
     browser.sees("of 2 MB", "5,001", "would with twice the memory");
+    browser.sees("page\tstring");
     browser.click("Measure for 5 s");
     eventually(
         () -> {

@@ -54,13 +54,14 @@ function Curve({store}) {
 
 function LargeKeys({store}) {
   const walk = useWalk({store, order: 'BYTES', limit: TOP});
-  return html`<${Loaded} from=${walk} needs=${WALK_NEEDS}>${({leaves, slots}) => html`
-    <${Table} rows=${leaves} empty=${html`<${Empty} title="No keys" />`} columns=${[
+  return html`<${Loaded} from=${walk} needs=${WALK_NEEDS}>${({leaves, slots}) => (!walk.isDone
+    // The top of the first pages would be small keys that pass for the largest.
+    ? html`<${Empty} title="Looking through the keys…">${percent(slots / SLOTS)} counted<//>`
+    : html`<${Table} rows=${leaves} empty=${html`<${Empty} title="No keys" />`} columns=${[
       {title: 'Key', kind: 'mono', cell: ({name, isCut}) => (isCut ? preview(name, 80) : keyLink(store, name))},
       {title: 'Type', cell: ({type}) => html`<${Badge} tone="type ${type}">${type}<//>`},
       {title: 'Memory', kind: 'number', cell: ({bytes}) => size(bytes)},
-    ]} />
-    ${!walk.isDone && html`<footer>${percent(slots / SLOTS)} counted</footer>`}`}
+    ]} />`)}
   <//>`;
 }
 
