@@ -127,6 +127,42 @@ class LauncherTest {
   }
 
   @Test
+  void startUpCache_isThatOfANode_whereverTheClusterIsConfigured() throws Exception {
+    archive(
+        """
+        for each; do
+          case $each in
+            -XX:AOTCacheOutput=*) echo cache >"${each#*=}" ;;
+            -XX:AOTCache=*) each=${each##*/} && echo "${each%-*}" ;;
+            /dev/*) cat "$each" ;;
+          esac
+        done
+        """);
+    String script =
+        """
+        cd && unset HYDRION_JAVA_HOME && touch -t 200001010000 hydrion.jar
+        start() { ./hydrion server "$@" 2>/dev/null; }
+        printf 'port 1\\r\\nCluster-Enabled "yes"\\r\\n' >node.conf
+        printf 'include %s\\n' ~/outer.conf ~/'no*.conf' >outer.conf
+        printf '# cluster-enabled yes\\ncluster-file ""\\ncluster-file-node a\\n' >single.conf
+        printf 'cluster:\\n  cluster-shards: 1\\n' >node.yaml
+        echo '{"port": 1, "cluster-enabled": true}' >node.json
+        for file in node.conf outer.conf node.yaml node.json; do start $file; done
+        start --dev node.conf
+        HYDRION_CLUSTER_SHARDS=1 start
+        start --cluster-file nodes.json
+        echo
+        start single.conf --port 1
+        start node.conf --cluster-enabled no
+        HYDRION_CLUSTER_ENABLED=no start node.conf
+        echo unread | start /dev/stdin
+        """;
+
+    assertThat(shell(script, 0))
+        .isEqualTo("node\n".repeat(7) + "\n" + "server\n".repeat(4) + "unread\n");
+  }
+
+  @Test
   void help_listsBuildOnlyInACheckout() throws Exception {
     archive("exec '" + System.getProperty("java.home") + "/bin/java' \"$@\"");
     Files.writeString(home.resolve("runtime/release"), "JAVA_VERSION=\"25\"\n");
