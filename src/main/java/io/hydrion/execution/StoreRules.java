@@ -358,7 +358,7 @@ public final class StoreRules {
    */
   long defaultExpiry(Request request, NamedStore store) {
     long ttl = store.ttlMillis();
-    return ttl == 0 || request.isReplaying() ? Partition.NEVER : worker.nowMillis() + ttl;
+    return ttl == 0 || request.isCopying() ? Partition.NEVER : worker.nowMillis() + ttl;
   }
 
   /**

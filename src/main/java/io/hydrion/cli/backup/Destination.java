@@ -60,6 +60,11 @@ final class Destination {
 
   /** Fails unless the deployment serves all slots and has no keys, functions or events. */
   Destination(Deployment deployment, Progress progress) throws IOException {
+    this(deployment, progress, true);
+  }
+
+  /** Fails unless the deployment serves all slots. Only a partial restore accepts one in use. */
+  Destination(Deployment deployment, Progress progress, boolean mustBeEmpty) throws IOException {
     this.deployment = deployment;
     this.progress = progress;
     stores = new TargetStores(progress);
@@ -68,7 +73,7 @@ final class Destination {
       for (Member node : map.primaries()) {
         NodeClient client = router.client(node);
         requirePrimary(node, client);
-        String found = content(client);
+        String found = mustBeEmpty ? content(client) : null;
         if (found != null) {
           throw new TransferException(
               "the target must be empty, but " + node.address() + " has " + found);
@@ -133,11 +138,7 @@ final class Destination {
   void add(CommandRouter router, RdbPayloads.Key key) throws IOException {
     keys.incrementAndGet();
     keysWithoutTtl.addAndGet(key.mayExpire() ? 0 : 1);
-    if (map.isCluster() && hasRuleBeyondSlot(key)) {
-      throw new TransferException(
-          "the time series '%s' has a rule into another slot; in a cluster, both keys need one hash tag"
-              .formatted(Printable.line(Bytes.string(key.name()))));
-    }
+    requireSupported(key);
     if (key.payload().size() > PAYLOAD_MAX && key.hasElements()) {
       addInParts(router, key);
       router.flush();
@@ -149,6 +150,15 @@ final class Destination {
         key.name(),
         reply -> router.restoreBlessing(key.database(), key),
         restoreCommand(key).toArray());
+  }
+
+  /** Fails for a key that this kind of target cannot have. */
+  void requireSupported(RdbPayloads.Key key) throws IOException {
+    if (map.isCluster() && hasRuleBeyondSlot(key)) {
+      throw new TransferException(
+          "the time series '%s' has a rule into another slot; in a cluster, both keys need one hash tag"
+              .formatted(Printable.line(Bytes.string(key.name()))));
+    }
   }
 
   private static boolean hasRuleBeyondSlot(RdbPayloads.Key key) throws IOException {

@@ -12,7 +12,6 @@ import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.protocol.RespReader.ReplyError;
-import io.hydrion.store.Partition;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.text.Glob;
@@ -33,8 +32,7 @@ public final class Reimport {
   private final byte[] pattern;
   private final boolean hasFunctions;
   private final boolean replaces;
-  private long restored;
-  private long kept;
+  private final KeyMerge keys;
   private long keysWithoutStore;
   private long libraries;
   private long events;
@@ -47,6 +45,7 @@ public final class Reimport {
   public Reimport(String pattern, boolean replaces) {
     this.pattern = Bytes.utf8(pattern);
     this.replaces = replaces;
+    keys = new KeyMerge(replaces);
     hasFunctions = pattern.equals("*");
   }
 
@@ -71,7 +70,7 @@ public final class Reimport {
   /** Returns a message with the numbers of keys, libraries and events sent so far. */
   public String summary() {
     return "Keys restored: %s. Keys left as the cluster has them: %s. Function libraries loaded: %s. Events sent: %s."
-            .formatted(restored, kept, libraries, events)
+            .formatted(keys.restored, keys.kept, libraries, events)
         + (keysWithoutStore == 0
             ? ""
             : " Keys of stores that the cluster lacks: " + keysWithoutStore + ".");
@@ -164,32 +163,11 @@ public final class Reimport {
 
     @Override
     public void key(RdbPayloads.Key key) throws IOException {
-      if (key.expireAt() != Partition.NEVER && key.expireAt() <= System.currentTimeMillis()) {
-        return; // restoring an expired key with REPLACE would delete the live key
-      }
       int database = databases.getOrDefault(key.database(), key.database());
       if (database < 0) {
         keysWithoutStore++;
-        return;
-      }
-      List<Object> words = Destination.restoreCommand(key);
-      if (replaces) {
-        words.add("REPLACE");
-      }
-      router.attempt(
-          database,
-          key.name(),
-          "BUSYKEY ",
-          reply -> onRestore(database, key, reply),
-          words.toArray());
-    }
-
-    private void onRestore(int database, RdbPayloads.Key key, @Nullable Object reply) {
-      if (reply instanceof ReplyError) {
-        kept++;
       } else {
-        restored++;
-        router.restoreBlessing(database, key);
+        keys.add(router, database, key);
       }
     }
 

@@ -99,6 +99,26 @@ public final class Restore {
     return shards.stream().mapToLong(shard -> shard.events).sum();
   }
 
+  /** The backup's stores, once for each primary. */
+  List<StoreDefinition> stores() {
+    return shards.stream().flatMap(shard -> shard.stores.stream()).toList();
+  }
+
+  /** Reads all files of the backup, and passes on the wanted keys of each primary's own slots. */
+  void readKeys(Predicate<byte[]> wanted, RdbPayloads.Sink sink) throws IOException {
+    for (ShardFile shard : manifest.shards()) {
+      BitSet slots = ShardMap.parse(shard.slots());
+      read(shard, key -> slots.get(ShardMap.slot(key)) && wanted.test(key), sink);
+    }
+  }
+
+  private void read(ShardFile shard, Predicate<byte[]> keys, RdbPayloads.Sink sink)
+      throws IOException {
+    try (Disk.Input in = contents.open(folder.resolve(shard.file().name()))) {
+      RdbPayloads.read(in, keys, sink).close();
+    }
+  }
+
   private Path checked(Disk disk, Part part) throws IOException {
     if (!part.name().matches("\\w[\\w.-]*")) {
       throw new TransferException(Manifest.FILE + " names a file outside the backup");
@@ -133,8 +153,7 @@ public final class Restore {
     Destination destination = new Destination(target, progress);
     int restoredGroups;
     try (CommandRouter router = destination.newRouter(client -> {})) {
-      List<StoreDefinition> stores =
-          shards.stream().flatMap(shard -> shard.stores.stream()).toList();
+      List<StoreDefinition> stores = stores();
       Set<Integer> databases = new TreeSet<>();
       shards.forEach(shard -> databases.addAll(shard.databases));
       destination.stores.check(
@@ -192,10 +211,7 @@ public final class Restore {
     }
 
     void sendAll() throws IOException {
-      for (ShardFile shard : manifest.shards()) {
-        BitSet slots = ShardMap.parse(shard.slots());
-        send(shard, key -> slots.get(ShardMap.slot(key)));
-      }
+      readKeys(key -> true, this);
       checkEviction();
       for (ShardContent shard : shards) {
         for (byte[] code : shard.functions) {
@@ -205,7 +221,7 @@ public final class Restore {
       for (int i = 0; i < shards.size(); i++) {
         eventsOf = shards.get(i);
         if (eventsOf.hasRecords) {
-          send(manifest.shards().get(i), key -> false);
+          read(manifest.shards().get(i), key -> false, this);
         }
       }
       router.flush();
@@ -220,12 +236,6 @@ public final class Restore {
       destination.reportFull(router);
       if (evicted > 0) {
         progress.say("The target has evicted " + evicted + " keys.");
-      }
-    }
-
-    private void send(ShardFile shard, Predicate<byte[]> keys) throws IOException {
-      try (Disk.Input in = contents.open(folder.resolve(shard.file().name()))) {
-        RdbPayloads.read(in, keys, this).close();
       }
     }
 

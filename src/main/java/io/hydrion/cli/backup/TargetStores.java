@@ -65,7 +65,7 @@ final class TargetStores {
     return numbers;
   }
 
-  private static Map<String, String> info(NodeClient node, String store) throws IOException {
+  static Map<String, String> info(NodeClient node, String store) throws IOException {
     return pairs(node.attempt("STORE.INFO", store));
   }
 
@@ -228,7 +228,7 @@ final class TargetStores {
   }
 
   /** Waits until all target primaries have the given store definition. */
-  private static void await(CommandRouter router, StoreDefinition store) throws IOException {
+  static void await(CommandRouter router, StoreDefinition store) throws IOException {
     for (NodeClient node : router.primaries()) {
       for (int attempt = 0; !has(node, store); attempt++) {
         router.awaitRetry(
