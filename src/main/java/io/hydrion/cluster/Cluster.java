@@ -75,6 +75,7 @@ public final class Cluster implements AutoCloseable {
   private final AffectedClients clients;
   private final InSyncReplicas inSync;
   private final SharedState shared;
+  private final SharedSettings sharedSettings;
   private final ClusterStores stores;
   private final ClusterCatalog catalog;
   private final ClusterLibraries libraries;
@@ -137,7 +138,8 @@ public final class Cluster implements AutoCloseable {
     handover = new SlotHandover(this, context);
     role = new NodeRole(this, replication);
     clients = new AffectedClients(this, context, executor, interceptor, proxy);
-    shared = new SharedState(this, context.users(), settings, context.audit());
+    shared = new SharedState(this, context.users(), settings);
+    sharedSettings = new SharedSettings(this, shared, context);
     view = new TopologyView(quorum.topology(), id, settings, held);
     inSync = new InSyncReplicas(context, replication, view);
     replication.ackTracker().setInSync(inSync::offset);
@@ -295,11 +297,15 @@ public final class Cluster implements AutoCloseable {
   }
 
   /**
-   * Returns the cluster-wide ACL users and settings. Null without {@code cluster-secret}, in which
-   * case each node keeps its own.
+   * Returns the cluster-wide ACL users. Null without {@code cluster-secret}, in which case each
+   * node keeps its own.
    */
   public @Nullable SharedState shared() {
     return shared.isOn() ? shared : null;
+  }
+
+  public SharedSettings sharedSettings() {
+    return sharedSettings;
   }
 
   /** Returns the manager of the cluster-wide named stores. */
@@ -548,6 +554,7 @@ public final class Cluster implements AutoCloseable {
     log.roleChanged(before, next);
     membership.adopt(next);
     shared.adopt();
+    sharedSettings.adopt();
     proxy.adopt(old, next);
     synchronized (roleLock) {
       role.assume();

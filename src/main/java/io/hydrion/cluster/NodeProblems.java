@@ -46,7 +46,9 @@ public final class NodeProblems {
                 cluster.libraries().problem(),
                 splitSlot())
             .filter(Objects::nonNull);
-    return Stream.concat(own, cluster.stores().problems().stream()).toList();
+    return Stream.of(own.toList(), cluster.stores().problems(), cluster.sharedSettings().problems())
+        .flatMap(List::stream)
+        .toList();
   }
 
   private boolean hasLasted(long sinceMillis) {

@@ -2,37 +2,30 @@ package io.hydrion.cluster;
 
 import static io.hydrion.config.Directives.CLUSTER_SECRET;
 import static io.hydrion.config.Directives.REQUIREPASS;
-import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
-import io.hydrion.config.Directive;
 import io.hydrion.config.Directives;
 import io.hydrion.config.Settings;
-import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.security.acl.AclRules;
 import io.hydrion.security.acl.RuleException;
-import io.hydrion.security.acl.User;
 import io.hydrion.security.acl.Users;
-import io.hydrion.security.audit.AuditLog;
-import io.hydrion.util.Bytes;
 import io.hydrion.util.Uninterruptibles;
 import io.hydrion.util.text.Printable;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The users and settings that all nodes share. The topology has an entry for each one that a
- * command has changed, which overrides the node's own configuration. A {@code requirepass} that has
- * changed in a node's configuration replaces the shared password, as a command would. Methods that
- * change entries wait for the cluster, and return the error to reply, or null. Thread-safe.
+ * The users that all nodes share; {@link SharedSettings} has the settings. The topology has an
+ * entry for each user that a command has changed, which overrides the node's own configuration. A
+ * {@code requirepass} that has changed in a node's configuration replaces the shared password, as a
+ * command would. Methods that change entries wait for the cluster, and return the error to reply,
+ * or null. Thread-safe.
  */
 public final class SharedState {
   private static final Logger LOG = LoggerFactory.getLogger(SharedState.class);
@@ -54,33 +47,12 @@ public final class SharedState {
   /** How many characters a change may have, so that it fits into an entry of the Raft log. */
   private static final int CHANGE_MAX = 100_000;
 
-  private static final Set<String> SETTINGS =
-      Set.of(
-          "cluster-acks",
-          "cluster-auto-recovery",
-          "cluster-node-timeout",
-          "cluster-rebalance",
-          "cluster-replicas",
-          "cluster-require-full-coverage",
-          "cluster-split-commands",
-          "min-replicas-sync");
-
-  /**
-   * The notify-keyspace-events setting is normally cluster-wide, but applies to one node only, as
-   * in Redis, when it is set through the ordinary port of a sharded cluster.
-   */
-  private static final String NOTIFICATIONS = "notify-keyspace-events";
-
   private final Cluster cluster;
   private final Users users;
   private final Settings settings;
-  private final AuditLog audit;
 
-  /** The shared users and settings that this node has applied. Written under the monitor. */
+  /** The shared entries that this node has applied. Written under the monitor. */
   private volatile Map<String, String> applied = Map.of();
-
-  /** The values that the cluster has given to directives, as CONFIG GET shows them. */
-  private final Map<String, String> adoptedSettings = new ConcurrentHashMap<>();
 
   /**
    * The hash of this node's newly configured password, until the cluster has it. Written under the
@@ -88,30 +60,29 @@ public final class SharedState {
    */
   private volatile @Nullable String newPassword;
 
-  SharedState(Cluster cluster, Users users, Settings settings, AuditLog audit) {
-    this.audit = audit;
+  SharedState(Cluster cluster, Users users, Settings settings) {
     this.cluster = cluster;
     this.users = users;
     this.settings = settings;
   }
 
   /**
-   * Whether users and settings are shared between nodes. That requires {@code cluster-secret},
-   * since otherwise anybody who reaches the cluster bus could add a user.
+   * Whether users are shared between nodes. That requires {@code cluster-secret}, since otherwise
+   * anybody who reaches the cluster bus could add a user.
    */
   boolean isOn() {
     return !settings.get(CLUSTER_SECRET).isEmpty();
   }
 
   /**
-   * Applies the last known users and settings, and from now on each change, also while the data is
-   * loading. The server must not accept clients before this returns.
+   * Applies the last known users, and from now on each change, also while the data is loading. The
+   * server must not accept clients before this returns.
    *
    * @param last null if the node keeps nothing of its cluster across restarts
    */
   public void start(@Nullable PasswordRecord last) {
-    settings.excludeFromRewrite(this::overrides);
-    settings.setOverridden(this::isOverridden);
+    settings.excludeFromRewrite(each -> each == Directives.USER || each == REQUIREPASS);
+    settings.addOverridden(each -> each == REQUIREPASS && isPasswordOverridden());
     if (last != null) {
       checkPassword(last);
     }
@@ -176,36 +147,15 @@ public final class SharedState {
     return share(values, expected) == null;
   }
 
-  /** Whether the value that is in effect for a directive has come from the cluster. */
-  private boolean isOverridden(Directive<?> directive) {
-    if (directive != REQUIREPASS) {
-      String adopted = adoptedSettings.get(directive.name());
-      return adopted != null && adopted.equals(settings.text(directive));
-    }
+  /** Whether the password that is in effect has come from the cluster. */
+  private boolean isPasswordOverridden() {
     return applied.containsKey(DEFAULT_USER)
         && (settings.get(REQUIREPASS).isEmpty()
             ? !users.isDefaultOpen()
             : users.overridesRequirepass());
   }
 
-  private void warnOfOverride(Directive<?> directive) {
-    if (settings.isExplicit(directive)) {
-      LOG.warn(
-          "The {} of this node's configuration has no effect, because a command has changed it for"
-              + " the whole cluster. CONFIG SET changes it again.",
-          directive.name());
-    }
-  }
-
-  /** Whether the cluster, rather than this node's configuration, decides a directive's value. */
-  private boolean overrides(Directive<?> directive) {
-    return directive == Directives.USER
-        || directive == REQUIREPASS
-        || SETTINGS.contains(directive.name())
-        || cluster.quorum().lastKnown().shared().containsKey(directive.name());
-  }
-
-  /** Applies the shared users and settings that have changed in the topology. */
+  /** Applies the shared users that have changed in the topology. */
   synchronized void adopt() {
     Map<String, String> before = applied;
     applied = cluster.quorum().lastKnown().shared();
@@ -229,28 +179,20 @@ public final class SharedState {
         apply(DEFAULT_USER, user);
       }
     }
-    if (user != null && !user.equals(userBefore) && isOverridden(REQUIREPASS)) {
+    if (user != null && !user.equals(userBefore) && isPasswordOverridden()) {
       if (hasNewPassword()) {
         users.applyPassword();
-      } else {
-        warnOfOverride(REQUIREPASS);
+      } else if (settings.isExplicit(REQUIREPASS)) {
+        LOG.warn(
+            "The requirepass of this node's configuration has no effect, because a command has"
+                + " changed it for the whole cluster. CONFIG SET changes it again.");
       }
     }
   }
 
   private void apply(String key, String value) {
     String error = null;
-    if (SETTINGS.contains(key) || key.equals(NOTIFICATIONS)) {
-      error = settings.set(key, value);
-      if (error == null) {
-        audit.changed("config-changed", key);
-        Directive<?> directive = requireNonNull(Directive.find(key));
-        adoptedSettings.put(key, settings.text(directive));
-        if (!settings.text(directive).equals(settings.initialText(directive))) {
-          warnOfOverride(directive);
-        }
-      }
-    } else if (key.startsWith(USER) && value.equals(DELETED)) {
+    if (key.startsWith(USER) && value.equals(DELETED)) {
       users.remove(key.substring(USER.length()));
     } else if (key.startsWith(USER)) {
       error = users.define(key.substring(USER.length()), value);
@@ -260,7 +202,8 @@ public final class SharedState {
     }
   }
 
-  private @Nullable String share(Map<String, String> values, Map<String, String> expected) {
+  /** Commits entries, and waits until the running nodes have applied and saved them. */
+  @Nullable String share(Map<String, String> values, Map<String, String> expected) {
     String error = share(cluster, new TopologyChange.Share(values, expected));
     if (error == null) {
       cluster.quorum().saveEverywhere();
@@ -321,33 +264,10 @@ public final class SharedState {
     return share(values, Map.of());
   }
 
-  /**
-   * Selects the cluster-wide entries from the name-value pairs that CONFIG SET has just applied on
-   * this node.
-   */
-  public Map<String, String> entries(List<String> pairs, Session author) {
-    Map<String, String> values = new HashMap<>();
-    for (int i = 0; i < pairs.size(); i += 2) {
-      String name = Bytes.lower(pairs.get(i));
-      if (SETTINGS.contains(name)
-          || (name.equals(NOTIFICATIONS)
-              && (!author.cluster().isDirect() || settings.isReplicationGroup()))) {
-        values.put(name, pairs.get(i + 1));
-      } else if (name.equals("requirepass")) {
-        // An unchanged setting runs no hook, but another node may have changed the password.
-        users.applyPassword();
-        User user = users.defaultUser();
-        values.put(USER + user.name(), user.rules().definition());
-      }
-    }
-    return values;
-  }
-
-  /** Propagates the settings returned by {@link #entries} to all nodes. */
-  public @Nullable String publish(Map<String, String> entries) {
-    String error = share(entries, Map.of());
-    return error == null
-        ? null
-        : error + "; repeat the command, or the new value may hold on this node only";
+  /** Returns the entry for the password that CONFIG SET has just set on this node. */
+  Map<String, String> passwordEntry() {
+    // An unchanged setting runs no hook, but another node may have changed the password.
+    users.applyPassword();
+    return Map.of(DEFAULT_USER, users.defaultUser().rules().definition());
   }
 }

@@ -33,6 +33,18 @@ public final class Directive<T> {
     PROTECTED
   }
 
+  /** Which nodes of a cluster a directive's value is meant for. */
+  public enum Scope {
+    /** The value is particular to a node, such as an address or a file. */
+    NODE,
+    /** The value is set on each node, but should be the same on all of them. */
+    UNIFORM,
+    /** CONFIG SET changes all nodes, unless it is sent to a node's own port. */
+    SHARED,
+    /** As {@link #SHARED}; with a {@code cluster-secret}, also on a node's own port. */
+    ALWAYS_SHARED
+  }
+
   /** How far Hydrion implements a directive. */
   public enum Support {
     /** The directive has the same effect as in Redis. */
@@ -62,6 +74,7 @@ public final class Directive<T> {
   private @Nullable String alias;
   private Mutability mutability = Mutability.MUTABLE;
   private Support support = Support.SUPPORTED;
+  private @Nullable Scope scope;
   private boolean sensitive;
   private boolean hidden;
   private boolean reapplied;
@@ -102,6 +115,21 @@ public final class Directive<T> {
 
   Directive<T> guarded() {
     mutability = Mutability.PROTECTED;
+    return this;
+  }
+
+  public Directive<T> perNode() {
+    scope = Scope.NODE;
+    return this;
+  }
+
+  Directive<T> uniform() {
+    scope = Scope.UNIFORM;
+    return this;
+  }
+
+  Directive<T> alwaysShared() {
+    scope = Scope.ALWAYS_SHARED;
     return this;
   }
 
@@ -206,6 +234,22 @@ public final class Directive<T> {
 
   public Support support() {
     return support;
+  }
+
+  /**
+   * Unless its declaration says otherwise, a directive is shared if it has an effect, is no secret,
+   * and any administrator can change it at runtime.
+   */
+  public Scope scope() {
+    if (scope != null) {
+      return scope;
+    }
+    return mutability == Mutability.MUTABLE
+            && support == Support.SUPPORTED
+            && !sensitive
+            && !statement()
+        ? Scope.SHARED
+        : Scope.NODE;
   }
 
   /** Whether to keep the value out of the slow log, MONITOR and logs. */

@@ -66,9 +66,9 @@ public final class Directives {
 
   // ---- network
 
-  public static final Directive<Integer> PORT = integer("port", 0, 65535, 6379);
+  public static final Directive<Integer> PORT = integer("port", 0, 65535, 6379).perNode();
   public static final Directive<List<String>> BIND =
-      row("bind", new ListKinds.Addresses(), "* -::*", ListKinds.Addresses::addresses);
+      row("bind", new ListKinds.Addresses(), "* -::*", ListKinds.Addresses::addresses).perNode();
   public static final Directive<String> UNIXSOCKET =
       textOrNone("unixsocket").immutable().writtenFile();
   public static final Directive<Integer> UNIXSOCKETPERM =
@@ -98,7 +98,8 @@ public final class Directives {
   public static final Directive<Boolean> WARM_UP = bool("warm-up", "yes").immutable().hiddenName();
   public static final Directive<Transport> TRANSPORT =
       choice("transport", Transport.class, "auto", "auto", "epoll", "nio").immutable().hiddenName();
-  public static final Directive<Integer> SHARDS = integer("shards", 0, 65536, 0).hiddenName();
+  public static final Directive<Integer> SHARDS =
+      integer("shards", 0, 65536, 0).hiddenName().perNode();
   public static final Directive<Integer> SHARDS_MAX =
       integer("shards-max", 0, 64, 0).immutable().hiddenName();
 
@@ -108,11 +109,12 @@ public final class Directives {
       integer("http-port", 0, 65535, 9080).immutable().hiddenName();
   public static final Directive<List<String>> HTTP_BIND =
       row("http-bind", new ListKinds.Addresses(), "127.0.0.1 -::1", ListKinds.Addresses::addresses)
-          .hiddenName();
+          .hiddenName()
+          .perNode();
   public static final Directive<String> HTTP_ALLOWED_HOSTS =
       text("http-allowed-hosts", "").hiddenName();
   public static final Directive<String> HTTP_TLS =
-      choice("http-tls", "auto", "auto", "yes", "no").hiddenName();
+      choice("http-tls", "auto", "auto", "yes", "no").hiddenName().perNode();
   public static final Directive<String> HTTP_CORS_ORIGIN =
       text("http-cors-origin", "").hiddenName();
   public static final Directive<Integer> HTTP_HEARTBEAT_INTERVAL =
@@ -129,7 +131,7 @@ public final class Directives {
 
   // ---- tls
 
-  public static final Directive<Integer> TLS_PORT = integer("tls-port", 0, 65535, 0);
+  public static final Directive<Integer> TLS_PORT = integer("tls-port", 0, 65535, 0).perNode();
   public static final Directive<Integer> TLS_SESSION_CACHE_SIZE =
       integer("tls-session-cache-size", 0, INT_MAX, 20480);
   public static final Directive<Integer> TLS_SESSION_CACHE_TIMEOUT =
@@ -138,10 +140,10 @@ public final class Directives {
       integer("tls-handshake-timeout", 1, INT_MAX, 10).hiddenName();
   public static final Directive<Integer> TLS_AUTO_RELOAD_INTERVAL =
       integer("tls-auto-reload-interval", 0, INT_MAX, 5).hiddenName();
-  public static final Directive<Boolean> TLS_CLUSTER = bool("tls-cluster", "no");
+  public static final Directive<Boolean> TLS_CLUSTER = bool("tls-cluster", "no").perNode();
   public static final Directive<Boolean> CLUSTER_BUS_PORT_PROTECTED_MODE =
       bool("cluster-bus-port-protected-mode", "no").immutable().hiddenName();
-  public static final Directive<Boolean> TLS_REPLICATION = bool("tls-replication", "no");
+  public static final Directive<Boolean> TLS_REPLICATION = bool("tls-replication", "no").perNode();
   public static final Directive<String> TLS_AUTH_CLIENTS =
       choice("tls-auth-clients", "yes", "no", "yes", "optional");
   public static final Directive<String> TLS_AUTH_CLIENTS_USER =
@@ -150,22 +152,23 @@ public final class Directives {
       bool("tls-prefer-server-ciphers", "no");
   public static final Directive<Boolean> TLS_SESSION_CACHING = bool("tls-session-caching", "yes");
   public static final Directive<String> TLS_CERT_FILE =
-      textOrNone("tls-cert-file").reappliedAlways();
-  public static final Directive<String> TLS_KEY_FILE = textOrNone("tls-key-file").reappliedAlways();
+      textOrNone("tls-cert-file").reappliedAlways().perNode();
+  public static final Directive<String> TLS_KEY_FILE =
+      textOrNone("tls-key-file").reappliedAlways().perNode();
   public static final Directive<String> TLS_KEY_FILE_PASS =
       textOrNone("tls-key-file-pass").sensitiveValue();
   public static final Directive<String> TLS_CLIENT_CERT_FILE =
-      textOrNone("tls-client-cert-file").reappliedAlways();
+      textOrNone("tls-client-cert-file").reappliedAlways().perNode();
   public static final Directive<String> TLS_CLIENT_KEY_FILE =
-      textOrNone("tls-client-key-file").reappliedAlways();
+      textOrNone("tls-client-key-file").reappliedAlways().perNode();
   public static final Directive<String> TLS_CLIENT_KEY_FILE_PASS =
       textOrNone("tls-client-key-file-pass").sensitiveValue();
   public static final Directive<String> TLS_DH_PARAMS_FILE =
       textOrNone("tls-dh-params-file").stored();
   public static final Directive<String> TLS_CA_CERT_FILE =
-      textOrNone("tls-ca-cert-file").reappliedAlways();
+      textOrNone("tls-ca-cert-file").reappliedAlways().perNode();
   public static final Directive<String> TLS_CA_CERT_DIR =
-      textOrNone("tls-ca-cert-dir").reappliedAlways();
+      textOrNone("tls-ca-cert-dir").reappliedAlways().perNode();
   public static final Directive<String> TLS_PROTOCOLS = textOrNone("tls-protocols");
   public static final Directive<String> TLS_CIPHERS = textOrNone("tls-ciphers");
   public static final Directive<String> TLS_CIPHERSUITES = textOrNone("tls-ciphersuites");
@@ -237,7 +240,7 @@ public final class Directives {
   public static final Directive<String> LOCALE_COLLATE =
       text("locale-collate", "", Checks::locale).accepted();
   public static final Directive<Integer> DATABASES =
-      integer("databases", 1, INT_MAX, 16).immutable();
+      integer("databases", 1, INT_MAX, 16).immutable().uniform();
   public static final Directive<Path> DIR =
       row("dir", new ListKinds.WorkingDirectory(), "", value -> Path.of((String) value))
           .guarded()
@@ -278,7 +281,8 @@ public final class Directives {
 
   // ---- access
 
-  public static final Directive<String> REQUIREPASS = textOrNone("requirepass").sensitiveValue();
+  public static final Directive<String> REQUIREPASS =
+      textOrNone("requirepass").sensitiveValue().alwaysShared();
   public static final Directive<String> ACLFILE = text("aclfile", "").immutable().writtenFile();
   public static final Directive<String> ACL_PUBSUB_DEFAULT =
       choice("acl-pubsub-default", "resetchannels", "allchannels", "resetchannels");
@@ -366,7 +370,7 @@ public final class Directives {
   public static final Directive<Long> TIER_MEMORY =
       bytes("tier-memory", 4 * MIB, LONG_MAX, 48 * MIB).immutable().hiddenName();
   public static final Directive<Boolean> TIER_SKIP_DAMAGED =
-      bool("tier-skip-damaged", "no").hiddenName();
+      bool("tier-skip-damaged", "no").hiddenName().perNode();
   public static final Directive<StoreOptions.Engine> TIER_EVERY_VALUE =
       choice("tier-every-value", StoreOptions.Engine.class, "memory", "memory", "hybrid", "disk")
           .immutable()
@@ -394,7 +398,7 @@ public final class Directives {
   public static final Directive<Boolean> DYNAMIC_HZ = bool("dynamic-hz", "yes").stored();
   public static final Directive<Integer> ACTIVE_EXPIRE_EFFORT =
       integer("active-expire-effort", 1, 10, 1);
-  public static final Directive<Boolean> IMPORT_MODE = bool("import-mode", "no");
+  public static final Directive<Boolean> IMPORT_MODE = bool("import-mode", "no").perNode();
   public static final Directive<Boolean> ACTIVEREHASHING = bool("activerehashing", "yes").stored();
   public static final Directive<Boolean> ACTIVEDEFRAG = bool("activedefrag", "no").stored();
   public static final Directive<Integer> ACTIVE_DEFRAG_CYCLE_MIN =
@@ -476,7 +480,11 @@ public final class Directives {
 
   public static final Directive<List<SavePoint>> SAVE =
       row("save", new ListKinds.Save(), "3600 1 300 100 60 10000", ListKinds.Save::savePoints);
-  public static final Directive<Boolean> APPENDONLY = bool("appendonly", "no").notWhileLoading();
+
+  /** Not shared, because a node must load the files that it has written, whatever it has missed. */
+  public static final Directive<Boolean> APPENDONLY =
+      bool("appendonly", "no").notWhileLoading().uniform();
+
   public static final Directive<String> DBFILENAME =
       text("dbfilename", "dump.rdb", Checks::dbfilename).guarded().writtenFile();
   public static final Directive<String> APPENDFILENAME =
@@ -502,14 +510,14 @@ public final class Directives {
   public static final Directive<Boolean> SECURE_DELETE = bool("secure-delete", "no").hiddenName();
   public static final Directive<Boolean> RDBCHECKSUM = bool("rdbchecksum", "yes").immutable();
   public static final Directive<Boolean> RDB_SKIP_UNKNOWN_TYPES =
-      bool("rdb-skip-unknown-types", "no").hiddenName();
+      bool("rdb-skip-unknown-types", "no").hiddenName().perNode();
   public static final Directive<Boolean> RDBCOMPRESSION = bool("rdbcompression", "yes");
   public static final Directive<Boolean> RDB_DEL_SYNC_FILES =
       bool("rdb-del-sync-files", "no").stored();
   public static final Directive<Boolean> RDB_SAVE_INCREMENTAL_FSYNC =
       bool("rdb-save-incremental-fsync", "yes");
   public static final Directive<Integer> RDB_KEY_SAVE_DELAY =
-      integer("rdb-key-save-delay", Integer.MIN_VALUE, INT_MAX, 0).hiddenName();
+      integer("rdb-key-save-delay", Integer.MIN_VALUE, INT_MAX, 0).hiddenName().perNode();
   public static final Directive<Boolean> STOP_WRITES_ON_BGSAVE_ERROR =
       bool("stop-writes-on-bgsave-error", "yes");
   public static final Directive<Boolean> AOF_REWRITE_INCREMENTAL_FSYNC =
@@ -521,7 +529,7 @@ public final class Directives {
   public static final Directive<Boolean> AOF_TIMESTAMP_ENABLED =
       bool("aof-timestamp-enabled", "no");
   public static final Directive<Boolean> AOF_DISABLE_AUTO_GC =
-      bool("aof-disable-auto-gc", "no").hiddenName();
+      bool("aof-disable-auto-gc", "no").hiddenName().perNode();
   public static final Directive<Integer> AUTO_AOF_REWRITE_PERCENTAGE =
       integer("auto-aof-rewrite-percentage", 0, INT_MAX, 100);
   public static final Directive<Long> AUTO_AOF_REWRITE_MIN_SIZE =
@@ -531,7 +539,7 @@ public final class Directives {
           .alias("slaveof")
           .immutable();
   public static final Directive<Integer> KEY_LOAD_DELAY =
-      integer("key-load-delay", Integer.MIN_VALUE, INT_MAX, 0).hiddenName();
+      integer("key-load-delay", Integer.MIN_VALUE, INT_MAX, 0).hiddenName().perNode();
   public static final Directive<Integer> LOADING_PROCESS_EVENTS_INTERVAL_BYTES =
       integer("loading-process-events-interval-bytes", 1024, INT_MAX, MIB / 2).hiddenName();
   public static final Directive<Boolean> NO_APPENDFSYNC_ON_REWRITE =
@@ -556,22 +564,23 @@ public final class Directives {
       bool("replica-read-only", "yes").alias("slave-read-only");
   public static final Directive<Boolean> REPLICA_IGNORE_MAXMEMORY =
       bool("replica-ignore-maxmemory", "yes").alias("slave-ignore-maxmemory").stored();
-  public static final Directive<Boolean> REPLICA_ANNOUNCED = bool("replica-announced", "yes");
+  public static final Directive<Boolean> REPLICA_ANNOUNCED =
+      bool("replica-announced", "yes").perNode();
   public static final Directive<Boolean> REPLICA_IGNORE_DISK_WRITE_ERRORS =
       bool("replica-ignore-disk-write-errors", "no").stored();
   public static final Directive<String> REPLICA_ANNOUNCE_IP =
-      textOrNone("replica-announce-ip").alias("slave-announce-ip");
+      textOrNone("replica-announce-ip").alias("slave-announce-ip").perNode();
   public static final Directive<String> REPL_DISKLESS_LOAD =
       choice("repl-diskless-load", "disabled", "disabled", "on-empty-db", "swapdb")
           .alsoAccepts("flushdb", "flush-before-load")
           .notWhileLoading()
           .stored();
   public static final Directive<Integer> REPLICA_PRIORITY =
-      integer("replica-priority", 0, INT_MAX, 100).alias("slave-priority");
+      integer("replica-priority", 0, INT_MAX, 100).alias("slave-priority").perNode();
   public static final Directive<Integer> REPL_DISKLESS_SYNC_DELAY =
       integer("repl-diskless-sync-delay", 0, INT_MAX, 5).stored();
   public static final Directive<Integer> REPLICA_ANNOUNCE_PORT =
-      integer("replica-announce-port", 0, 65535, 0).alias("slave-announce-port");
+      integer("replica-announce-port", 0, 65535, 0).alias("slave-announce-port").perNode();
   public static final Directive<Integer> REPL_TIMEOUT = integer("repl-timeout", 1, INT_MAX, 60);
   public static final Directive<Integer> REPL_PING_REPLICA_PERIOD =
       integer("repl-ping-replica-period", 1, INT_MAX, 10).alias("repl-ping-slave-period");
@@ -594,7 +603,7 @@ public final class Directives {
   public static final Directive<Integer> MIN_REPLICAS_MAX_LAG =
       integer("min-replicas-max-lag", 0, INT_MAX, 10).alias("min-slaves-max-lag");
   public static final Directive<Integer> MIN_REPLICAS_SYNC =
-      integer("min-replicas-sync", 0, INT_MAX, 0).hiddenName();
+      integer("min-replicas-sync", 0, INT_MAX, 0).hiddenName().alwaysShared();
   public static final Directive<Integer> MIN_REPLICAS_SYNC_TIMEOUT =
       integer("min-replicas-sync-timeout", 1, INT_MAX, 10_000).hiddenName();
   public static final Directive<String> PROPAGATION_ERROR_BEHAVIOR =
@@ -604,9 +613,9 @@ public final class Directives {
   // ---- cluster
 
   public static final Directive<Boolean> CLUSTER_REQUIRE_FULL_COVERAGE =
-      bool("cluster-require-full-coverage", "yes");
+      bool("cluster-require-full-coverage", "yes").alwaysShared();
   public static final Directive<Boolean> CLUSTER_REPLICA_NO_FAILOVER =
-      bool("cluster-replica-no-failover", "no").alias("cluster-slave-no-failover");
+      bool("cluster-replica-no-failover", "no").alias("cluster-slave-no-failover").perNode();
   public static final Directive<Boolean> CLUSTER_ENABLED =
       bool("cluster-enabled", "no").immutable();
   public static final Directive<Integer> CLUSTER_SHARDS =
@@ -616,30 +625,34 @@ public final class Directives {
   public static final Directive<Integer> SENTINEL_PORT =
       integer("sentinel-port", 0, 65535, 0).immutable().hiddenName();
   public static final Directive<String> SENTINEL_PRIMARY_NAME =
-      text("sentinel-primary-name", "mymaster", Checks::primaryName).immutable().hiddenName();
+      text("sentinel-primary-name", "mymaster", Checks::primaryName)
+          .immutable()
+          .hiddenName()
+          .uniform();
   public static final Directive<Boolean> SENTINEL_AUTH =
-      bool("sentinel-auth", "yes").immutable().hiddenName();
+      bool("sentinel-auth", "yes").immutable().hiddenName().uniform();
   public static final Directive<Integer> CLUSTER_DATABASES =
       integer("cluster-databases", 1, INT_MAX, 1).immutable().hiddenName();
   public static final Directive<Integer> CLUSTER_PROXY_PORT =
       integer("cluster-proxy-port", 0, 65535, 0).immutable().hiddenName();
   public static final Directive<Boolean> CLUSTER_SPLIT_COMMANDS =
-      bool("cluster-split-commands", "no").hiddenName();
+      bool("cluster-split-commands", "no").hiddenName().alwaysShared();
   public static final Directive<Boolean> CLUSTER_REBALANCE =
-      bool("cluster-rebalance", "yes").hiddenName();
+      bool("cluster-rebalance", "yes").hiddenName().alwaysShared();
   public static final Directive<String> CLUSTER_LEAVE_ON_STOP =
-      choice("cluster-leave-on-stop", "no", "no", "yes", "auto").hiddenName();
+      choice("cluster-leave-on-stop", "no", "no", "yes", "auto").hiddenName().perNode();
   public static final Directive<Boolean> CLUSTER_ALLOW_READS_WHEN_DOWN =
       bool("cluster-allow-reads-when-down", "no");
   public static final Directive<Boolean> CLUSTER_ALLOW_PUBSUBSHARD_WHEN_DOWN =
       bool("cluster-allow-pubsubshard-when-down", "yes");
   public static final Directive<Boolean> CLUSTER_ALLOW_REPLICA_MIGRATION =
       bool("cluster-allow-replica-migration", "yes");
-  public static final Directive<String> CLUSTER_ANNOUNCE_IP = textOrNone("cluster-announce-ip");
+  public static final Directive<String> CLUSTER_ANNOUNCE_IP =
+      textOrNone("cluster-announce-ip").perNode();
   public static final Directive<String> CLUSTER_CONFIG_FILE =
       text("cluster-config-file", "nodes.conf").immutable().stored();
   public static final Directive<String> CLUSTER_ANNOUNCE_HOSTNAME =
-      textOrNone("cluster-announce-hostname", Checks::hostname);
+      textOrNone("cluster-announce-hostname", Checks::hostname).perNode();
   public static final Directive<String> CLUSTER_ANNOUNCE_HUMAN_NODENAME =
       textOrNone("cluster-announce-human-nodename", Checks::nodename).stored();
   public static final Directive<String> CLUSTER_PREFERRED_ENDPOINT_TYPE =
@@ -650,9 +663,12 @@ public final class Directives {
   public static final Directive<Boolean> CLUSTER_UNCLEAN_FAILOVER =
       bool("cluster-unclean-failover", "no").hiddenName();
   public static final Directive<Boolean> CLUSTER_AUTO_RECOVERY =
-      bool("cluster-auto-recovery", "yes").hiddenName();
+      bool("cluster-auto-recovery", "yes").hiddenName().alwaysShared();
+
+  /** Not shared, because 0 is how an operator discards the data of one node. */
   public static final Directive<Integer> CLUSTER_QUARANTINE_SECONDS =
-      integer("cluster-quarantine-seconds", 0, INT_MAX, 604_800).hiddenName();
+      integer("cluster-quarantine-seconds", 0, INT_MAX, 604_800).hiddenName().uniform();
+
   public static final Directive<Long> CLUSTER_QUARANTINE_SIZE =
       bytes("cluster-quarantine-size", 0, LONG_MAX, 1024 * MIB).hiddenName();
   public static final Directive<Integer> CLUSTER_MIGRATION_BARRIER =
@@ -662,18 +678,19 @@ public final class Directives {
   public static final Directive<Integer> CLUSTER_COMPATIBILITY_SAMPLE_RATIO =
       integer("cluster-compatibility-sample-ratio", 0, 100, 0).stored();
   public static final Directive<Integer> CLUSTER_ANNOUNCE_BUS_PORT =
-      integer("cluster-announce-bus-port", 0, 65535, 0);
+      integer("cluster-announce-bus-port", 0, 65535, 0).perNode();
   public static final Directive<Integer> CLUSTER_ANNOUNCE_PORT =
-      integer("cluster-announce-port", 0, 65535, 0);
+      integer("cluster-announce-port", 0, 65535, 0).perNode();
   public static final Directive<Integer> CLUSTER_ANNOUNCE_TLS_PORT =
-      integer("cluster-announce-tls-port", 0, 65535, 0);
+      integer("cluster-announce-tls-port", 0, 65535, 0).perNode();
   public static final Directive<Long> CLUSTER_NODE_TIMEOUT =
-      number("cluster-node-timeout", 0, LONG_MAX, 3000);
+      number("cluster-node-timeout", 0, LONG_MAX, 3000).alwaysShared();
   public static final Directive<String> CLUSTER_FILE =
       text("cluster-file", "").immutable().hiddenName();
   public static final Directive<String> CLUSTER_FILE_NODE =
       text("cluster-file-node", "").immutable().hiddenName();
-  public static final Directive<String> CLUSTER_SEEDS = text("cluster-seeds", "").hiddenName();
+  public static final Directive<String> CLUSTER_SEEDS =
+      text("cluster-seeds", "").hiddenName().perNode();
   public static final Directive<String> CLUSTER_NAME =
       text("cluster-name", "", Checks::clusterName).immutable().hiddenName();
   public static final Directive<String> CLUSTER_SECRET =
@@ -681,13 +698,13 @@ public final class Directives {
   public static final Directive<String> CLUSTER_SECRET_ALTERNATE =
       text("cluster-secret-alternate", "").sensitiveValue().hiddenName();
   public static final Directive<Integer> CLUSTER_BOOTSTRAP_EXPECT =
-      integer("cluster-bootstrap-expect", 0, 1000, 0).hiddenName();
+      integer("cluster-bootstrap-expect", 0, 1000, 0).hiddenName().perNode();
   public static final Directive<Integer> CLUSTER_REPLICAS =
-      integer("cluster-replicas", 0, 100, 1).hiddenName();
+      integer("cluster-replicas", 0, 100, 1).hiddenName().alwaysShared();
   public static final Directive<String> CLUSTER_ACKS =
-      choice("cluster-acks", "async", "async", "in-sync").hiddenName();
+      choice("cluster-acks", "async", "async", "in-sync").hiddenName().alwaysShared();
   public static final Directive<String> CLUSTER_ZONE =
-      text("cluster-zone", "", Checks::zone).alias("availability-zone").hiddenName();
+      text("cluster-zone", "", Checks::zone).alias("availability-zone").hiddenName().perNode();
   public static final Directive<Integer> CLUSTER_WEIGHT =
       integer("cluster-weight", 0, 1000, 1).immutable().hiddenName();
   public static final Directive<Long> CLUSTER_PING_INTERVAL =

@@ -53,6 +53,11 @@ abstract class Kind {
   /** The value as CONFIG GET shows it. */
   abstract String format(Object value);
 
+  /** As {@link #format}, but in a form that means the same on any machine. */
+  String formatPortably(Object value) {
+    return format(value);
+  }
+
   /** Describes the allowed values, for the manual. */
   String type() {
     return "text";
@@ -299,6 +304,11 @@ abstract class Kind {
     @Override
     String format(Object value) {
       return bytes.format(bytes(value));
+    }
+
+    @Override
+    String formatPortably(Object value) {
+      return value instanceof MemoryShare share ? share.percent() + "%" : format(value);
     }
 
     @Override

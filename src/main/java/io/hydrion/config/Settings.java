@@ -18,12 +18,12 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -36,18 +36,23 @@ import org.jspecify.annotations.Nullable;
  * <p>Methods for commands return null for OK, otherwise the error reply with its code.
  */
 public final class Settings implements SettingsView {
-  private static final String SYNTAX_ERROR = "ERR syntax error";
-  private static final String LOADING = "LOADING Redis is loading the dataset in memory";
-
   /** What CONFIG GET shows for a password of which this node has only the cluster's hash. */
-  private static final String OVERRIDDEN = "(overridden by the cluster)";
+  static final String OVERRIDDEN = "(overridden by the cluster)";
 
   private final Config config;
   private final ReentrantLock lock = new ReentrantLock();
   private final Map<Directive<?>, List<ApplyHook>> hooks = new HashMap<>();
 
-  /** The directives that CONFIG SET has been given, even with the value that they had. */
-  private final Set<Directive<?>> assigned = new HashSet<>();
+  private final AssignmentParser parser;
+
+  /**
+   * The directives that CONFIG SET has been given, even with the value that they had, and their
+   * values before that.
+   */
+  private final Map<Directive<?>, Object> assigned = new ConcurrentHashMap<>();
+
+  /** The values that CONFIG REWRITE has last saved. */
+  private final Map<Directive<?>, Object> rewritten = new ConcurrentHashMap<>();
 
   private final Map<String, Supplier<List<String>>> lineOwners = new HashMap<>();
   private final @Nullable Path temporaryDirectory;
@@ -69,6 +74,7 @@ public final class Settings implements SettingsView {
   public Settings(Config config, @Nullable Path temporaryDirectory) {
     this.config = config;
     this.temporaryDirectory = temporaryDirectory;
+    parser = new AssignmentParser(config);
     Object[] first = config.values.clone();
     if (temporaryDirectory != null) {
       first[DIR.index()] = temporaryDirectory.toString();
@@ -310,20 +316,54 @@ public final class Settings implements SettingsView {
    * @return null, or the error reply
    */
   public @Nullable String set(List<String> pairs, boolean localClient, boolean loading) {
-    if (pairs.isEmpty() || pairs.size() % 2 != 0) {
-      return SYNTAX_ERROR;
-    }
     lock.lock();
     try {
-      String refusal = check(pairs, localClient, loading);
-      refusal = refusal != null ? refusal : assign(pairs);
+      Object[] before = values;
+      Object[] after = before.clone();
+      String refusal = parser.parse(pairs, after, allowsProtected(localClient), loading);
+      refusal = refusal != null ? refusal : assign(pairs, after);
       for (int i = 0; refusal == null && i < pairs.size(); i += 2) {
-        assigned.add(Directive.of(Bytes.lower(pairs.get(i))));
+        Directive<?> directive = Directive.of(pairs.get(i));
+        assigned.putIfAbsent(directive, before[directive.index()]);
       }
       return refusal;
     } finally {
       lock.unlock();
     }
+  }
+
+  /** The value that a directive had before its first CONFIG SET, as an argument for that. */
+  public String textBeforeSet(Directive<?> directive) {
+    return directive.kind().formatPortably(assigned.getOrDefault(directive, value(directive)));
+  }
+
+  /** Lets a directive count as never set, if it has the value of {@link #textBeforeSet} again. */
+  public void forgetSet(Directive<?> directive) {
+    assigned.remove(directive, value(directive));
+  }
+
+  /**
+   * The value that an operator has given a directive, in a form that means the same on any machine.
+   * What the server has made of it, as by {@link #update}, does not count.
+   */
+  public String chosenText(Directive<?> directive) {
+    Object[] source = assigned.containsKey(directive) ? values : config.values;
+    return directive.kind().formatPortably(source[directive.index()]);
+  }
+
+  /** The value that the server has started with, as {@link #chosenText}; null for a default. */
+  public @Nullable String configuredText(Directive<?> directive) {
+    return isExplicit(directive)
+        ? directive.kind().formatPortably(config.values[directive.index()])
+        : null;
+  }
+
+  /** The other value that CONFIG REWRITE has saved since the start; null if there is none. */
+  public @Nullable String rewrittenText(Directive<?> directive) {
+    Object value = rewritten.get(directive);
+    return value == null || value.equals(config.values[directive.index()])
+        ? null
+        : directive.kind().formatPortably(value);
   }
 
   /**
@@ -334,86 +374,41 @@ public final class Settings implements SettingsView {
   public @Nullable String setUnlessSet(Directive<?> directive, String value) {
     lock.lock();
     try {
-      return isExplicit(directive) || assigned.contains(directive)
-          ? null
-          : set(directive.name(), value);
+      if (isExplicit(directive) || assigned.containsKey(directive)) {
+        return null;
+      }
+      String error = set(directive.name(), value);
+      assigned.remove(directive); // no operator has chosen this value
+      return error;
     } finally {
       lock.unlock();
     }
   }
 
-  /** Rejects directives that must not be set, before any value is parsed. */
-  private @Nullable String check(List<String> pairs, boolean localClient, boolean loading) {
-    Set<String> seen = new HashSet<>();
-    for (int i = 0; i < pairs.size(); i += 2) {
-      String name = pairs.get(i);
-      Directive<?> directive = Directive.find(name);
-      if (directive == null || directive.statement()) {
-        return clean("ERR Unknown option or number of arguments for CONFIG SET - '" + name + "'");
-      }
-      if (directive.mutability() == Directive.Mutability.IMMUTABLE) {
-        return failed(name, "can't set immutable config");
-      } else if (directive.mutability() == Directive.Mutability.PROTECTED
-          && !get(ENABLE_PROTECTED_CONFIGS).allows(localClient)) {
-        return failed(name, "can't set protected config");
-      } else if (loading && directive.refusedWhileLoading()) {
-        return LOADING;
-      } else if (!seen.add(Bytes.lower(name))) {
-        return failed(name, "duplicate parameter");
-      } else if (directive.sensitive() && pairs.get(i + 1).equals(OVERRIDDEN)) {
-        return failed(name, "that is a remark of CONFIG GET, and no password");
-      }
-    }
-    return null;
+  /** Returns the error with which CONFIG SET would fail before it runs any hook. Does not block. */
+  public @Nullable String refusal(List<String> pairs, boolean localClient) {
+    return parser.parse(pairs, values.clone(), allowsProtected(localClient), false);
   }
 
-  private @Nullable String assign(List<String> pairs) {
+  private boolean allowsProtected(boolean localClient) {
+    return get(ENABLE_PROTECTED_CONFIGS).allows(localClient);
+  }
+
+  /** Publishes the new values, and runs the hooks of those that have changed. */
+  private @Nullable String assign(List<String> pairs, Object[] after) {
     Object[] before = values;
-    Object[] after = before.clone();
     Map<ApplyHook, String> toRun = new LinkedHashMap<>();
-    String fileDirective = null;
     for (int i = 0; i < pairs.size(); i += 2) {
       String name = Bytes.lower(pairs.get(i));
       Directive<?> directive = Directive.of(name);
-      Object old = after[directive.index()];
-      try {
-        after[directive.index()] = parse(directive, pairs.get(i + 1), old);
-      } catch (Kind.BadValue e) {
-        return failed(name, String.valueOf(e.getMessage()));
-      }
-      String refusal = directive.refusal(after[directive.index()]);
-      if (refusal != null) {
-        return failed(name, refusal);
-      }
-      if (KeyFiles.dependOn(directive)) {
-        fileDirective = name;
-      }
-      if (directive.reapplied() || !after[directive.index()].equals(old)) {
+      if (directive.reapplied() || !after[directive.index()].equals(before[directive.index()])) {
         for (ApplyHook hook : hooks.getOrDefault(directive, List.of())) {
           toRun.putIfAbsent(hook, name);
         }
       }
     }
-    if (fileDirective != null) {
-      String conflict = KeyFiles.conflict(after, config.values);
-      if (conflict != null) {
-        return failed(fileDirective, conflict);
-      }
-    }
     publish(after);
     return runHooks(toRun, before);
-  }
-
-  private static Object parse(Directive<?> directive, String text, Object current)
-      throws Kind.BadValue {
-    // In CONFIG SET, unlike in a file, every space separates arguments, and a list replaces the old
-    // one.
-    List<String> args =
-        !directive.multiArgument()
-            ? List.of(text)
-            : text.isEmpty() ? List.of() : Arrays.asList(text.split(" ", -1));
-    Kind kind = directive.kind();
-    return kind.parse(args, kind.addsUp() ? List.of() : current);
   }
 
   /**
@@ -428,7 +423,7 @@ public final class Settings implements SettingsView {
       if (refusal != null) {
         publish(before);
         done.forEach(this::run);
-        return failed(entry.getValue(), refusal);
+        return AssignmentParser.failed(entry.getValue(), refusal);
       }
     }
     return null;
@@ -448,13 +443,13 @@ public final class Settings implements SettingsView {
     typed = typed(newValues);
   }
 
-  private static String failed(String name, String why) {
-    return clean("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + why);
-  }
-
-  /** Replaces line breaks, since an error reply must be a single line. */
-  private static String clean(String text) {
-    return text.replace('\r', ' ').replace('\n', ' ');
+  /**
+   * Makes CONFIG SET refuse values that this server cannot run with, before it changes anything.
+   *
+   * @param check returns the reason, or null; it must not block
+   */
+  public <T> void setCheck(Directive<T> directive, Function<T, @Nullable String> check) {
+    parser.setCheck(directive, check);
   }
 
   /**
@@ -492,7 +487,7 @@ public final class Settings implements SettingsView {
     lock.lock();
     try {
       Object[] after = values.clone();
-      after[directive.index()] = parse(directive, value, after[directive.index()]);
+      after[directive.index()] = AssignmentParser.parse(directive, value, after[directive.index()]);
       publish(after);
     } catch (Kind.BadValue e) {
       throw new IllegalArgumentException(directive + " " + value + ": " + e.getMessage(), e);
@@ -530,11 +525,11 @@ public final class Settings implements SettingsView {
   }
 
   /**
-   * Sets the test for directives whose value in effect has come from the cluster, which CONFIG GET
+   * Adds a test for directives whose value in effect has come from the cluster, which CONFIG GET
    * and CONFIG SOURCES then report. It must not block.
    */
-  public void setOverridden(Predicate<Directive<?>> directives) {
-    overridden = directives;
+  public synchronized void addOverridden(Predicate<Directive<?>> directives) {
+    overridden = overridden.or(directives);
   }
 
   /** The value that CONFIG REWRITE saves; null if the directive's lines stay as they are. */
@@ -576,9 +571,15 @@ public final class Settings implements SettingsView {
     try {
       FilesInUse.checkRewrite(config.file());
       ConfigRewriter.rewrite(config.file(), this, lineOwners, all);
+      for (Directive<?> directive : Directive.all()) {
+        Object saved = valueToSave(directive);
+        if (saved != null) {
+          rewritten.put(directive, saved);
+        }
+      }
       return null;
     } catch (IOException e) {
-      return clean("ERR Rewriting config file: " + OsErrors.text(e));
+      return AssignmentParser.clean("ERR Rewriting config file: " + OsErrors.text(e));
     } finally {
       lock.unlock();
     }

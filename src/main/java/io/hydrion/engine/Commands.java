@@ -161,8 +161,7 @@ public final class Commands {
             new ConfigCommands(
                     engine.sources::reset,
                     author -> engine.admission.closeDenied(author, engine.clients::kill),
-                    engine::cluster,
-                    engine::shared)
+                    engine::cluster)
                 .table(),
             new InfoCommands(engine.sources, engine.history).table(),
             new CommandLogCommands(engine.context.telemetry()).table(),

@@ -513,7 +513,7 @@ public final class Engine implements AutoCloseable {
     return hasLoadedData;
   }
 
-  /** The users and settings that this server shares with other nodes; null: it has its own. */
+  /** The users that this server shares with other nodes; null: it has its own. */
   @Nullable SharedState shared() {
     Cluster joined = cluster;
     return joined == null ? null : joined.shared();
@@ -581,6 +581,12 @@ public final class Engine implements AutoCloseable {
     if (shared != null) {
       shared.start(password);
     }
+    joined
+        .sharedSettings()
+        .start(
+            (node, question, millis) ->
+                requireNonNull(migrations).askSettings(node, question, millis),
+            () -> admission.closeDenied(null, clients::kill));
     migrations =
         new SlotMigrations(
             new MigrationContext(

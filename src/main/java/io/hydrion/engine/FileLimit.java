@@ -68,10 +68,10 @@ final class FileLimit {
       }
       settings.update(MAXCLIENTS, Long.toString(most));
     }
-    settings.onChange(
+    settings.setCheck(
         MAXCLIENTS,
-        changed ->
-            settings.get(MAXCLIENTS) <= most
+        wanted ->
+            wanted <= most
                 ? null
                 : (most == byFiles ? "The operating system" : "The heap")
                     + " is not able to handle the specified number of clients, try with "

@@ -204,8 +204,7 @@ public final class Server implements AutoCloseable {
     if (settings.get(HIDE_USER_DATA_FROM_LOG)) {
       throw HIDE_USER_DATA_FROM_LOG.error(refusal);
     }
-    settings.onChange(
-        HIDE_USER_DATA_FROM_LOG, now -> now.get(HIDE_USER_DATA_FROM_LOG) ? refusal : null);
+    settings.setCheck(HIDE_USER_DATA_FROM_LOG, hides -> hides ? refusal : null);
   }
 
   private static boolean asksForPersistence(Settings settings) {

@@ -47,6 +47,7 @@ class ClusterFormatsTest {
   private static final List<String> CLASSES_WITH_NAMES =
       List.of(
           "FanOut",
+          "SharedSetting",
           "SharedState",
           "agent.VersionGuard",
           "raft.TermGuard",

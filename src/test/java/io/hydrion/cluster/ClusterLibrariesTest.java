@@ -74,7 +74,7 @@ class ClusterLibrariesTest extends TwoNodes {
 
   @Test
   void libraries_takeAtMostAQuarterOfTheMemory() {
-    call(first, "CONFIG SET maxmemory 4mb");
+    callDirect(first, "CONFIG SET maxmemory 4mb");
     assertThatThrownBy(() -> load(first, library("large", "f", 1) + "--" + "x".repeat(1 << 20)))
         .hasMessageStartingWith("OOM");
   }

@@ -28,7 +28,7 @@ class ClusterLimitsTest extends TwoNodes {
 
   @Test
   void forwardedCommands_areChargedWhereTheyArrive_only() {
-    call(second, "CONFIG SET maxcommands-per-user 1 maxcommands-per-ip 1");
+    callDirect(second, "CONFIG SET maxcommands-per-user 1 maxcommands-per-ip 1");
     try (Jedis client = connect(first)) {
       for (int i = 1; i <= 100; i++) {
         assertThat(call(client, "INCR a")).isEqualTo("" + i);

@@ -110,7 +110,7 @@ class ClusterMoveTargetTest extends TwoNodes {
   @Nightly
   void fullCache_evictsItsOwnKeys_notThoseThatArrive(String policy) {
     fillList();
-    call(second, "CONFIG SET maxmemory 5mb maxmemory-policy " + policy);
+    callDirect(second, "CONFIG SET maxmemory 5mb maxmemory-policy " + policy);
     int[] round = {0};
     beforeMessage = length -> fillCache(second, round[0]++ + ":", length > 10_000 ? 6000 : 0);
     assertThat(move()).isTrue();
@@ -121,7 +121,7 @@ class ClusterMoveTargetTest extends TwoNodes {
   @Integration
   void failedMoves_evictNoMoreThanTheOneThatWorks() {
     fillList();
-    call(second, "CONFIG SET maxmemory 10mb maxmemory-policy allkeys-lru");
+    callDirect(second, "CONFIG SET maxmemory 10mb maxmemory-policy allkeys-lru");
     fillCache(second, "", 12_000);
     String count = "CLUSTER COUNTKEYSINSLOT " + slot("a");
     int before = Integer.parseInt(call(second, count));
@@ -145,7 +145,7 @@ class ClusterMoveTargetTest extends TwoNodes {
   @Test
   void cacheThatIsTooSmall_failsTheMove() {
     fillList();
-    call(second, "CONFIG SET maxmemory 1mb maxmemory-policy allkeys-lru");
+    callDirect(second, "CONFIG SET maxmemory 1mb maxmemory-policy allkeys-lru");
     assertThat(move()).isFalse();
     assertThat(call(first, "LLEN b")).isEqualTo("" + ELEMENTS);
   }
@@ -444,7 +444,7 @@ class ClusterMoveTargetTest extends TwoNodes {
 
   @Test
   void largeModuleValue_isExportedInPieces_andArrivesIntact() throws IOException {
-    call(first, "CONFIG SET rdbcompression no");
+    callDirect(first, "CONFIG SET rdbcompression no");
     call(first, "BF.RESERVE b 0.01 4000000");
     call(first, "BF.ADD b item");
     call(first, "JSON.SET {b}small $ [1]");

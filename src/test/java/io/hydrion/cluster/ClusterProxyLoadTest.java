@@ -87,7 +87,7 @@ class ClusterProxyLoadTest extends TwoNodes {
   @Test
   void clientThatDoesNotRead_isEvicted_andItsOtherRepliesAreNotFetched() throws IOException {
     call(second, "SETRANGE a 2000000 x");
-    call(first, "CONFIG SET maxmemory-clients 20mb");
+    callDirect(first, "CONFIG SET maxmemory-clients 20mb");
     try (TestSocket greedy = socket()) {
       greedy.send(times(1000, "GET", "a"));
       await().atMost(AWAIT_TIMEOUT).until(() -> memory(first).evictedClients() > 0);
@@ -112,7 +112,7 @@ class ClusterProxyLoadTest extends TwoNodes {
   @Test
   void replyThatIsStillArriving_counts() {
     call(second, "SETRANGE a 1000000 x");
-    call(first, "CONFIG SET maxmemory-clients 4mb");
+    callDirect(first, "CONFIG SET maxmemory-clients 4mb");
     try (Jedis client = connect(first)) {
       assertThat(call(client, "MGET" + " a".repeat(12))).startsWith("CLUSTERDOWN");
       assertThat(call(client, "STRLEN a")).isEqualTo("1000001");
@@ -124,7 +124,7 @@ class ClusterProxyLoadTest extends TwoNodes {
     List<String> keys =
         IntStream.range(0, 100).mapToObj(i -> "k" + i).filter(key -> slot(key) > 8191).toList();
     keys.forEach(key -> call(second, "SETRANGE " + key + " 200000 x"));
-    call(first, "CONFIG SET maxmemory-clients 4mb");
+    callDirect(first, "CONFIG SET maxmemory-clients 4mb");
     try (ServerSocket unused = addSilentOwner("b");
         TestSocket client = socket()) {
       client.send(("MGET b " + String.join(" ", keys)).split(" "));
@@ -142,7 +142,7 @@ class ClusterProxyLoadTest extends TwoNodes {
       memory(first).updateAll();
       assertThat(memory(first).total()).isGreaterThan(value.length());
 
-      call(first, "CONFIG SET maxmemory-clients 4mb");
+      callDirect(first, "CONFIG SET maxmemory-clients 4mb");
       for (int i = 0; i < 20; i++) {
         assertThat(call(first, "PUBLISH news " + value)).isEqualTo("0");
       }

@@ -408,7 +408,7 @@ class ClusterProxyTest extends TwoNodes {
   @Test
   void largeRepliesForOneClient_doNotBreakTheLinkThatOthersShare() throws IOException {
     call(second, "SETRANGE a 2000000 x");
-    try (Jedis owner = connect(second);
+    try (Jedis owner = direct(second);
         TestSocket client = new TestSocket(TestServers.proxyPort(first))) {
       owner.configSet("client-output-buffer-limit", "normal 8mb 0 0");
       String[][] commands = new String[50][];
@@ -422,7 +422,7 @@ class ClusterProxyTest extends TwoNodes {
 
   @Test
   void scriptKill_reachesTheNodeThatIsBusy() throws IOException {
-    call(second, "CONFIG SET busy-reply-threshold 1");
+    callDirect(second, "CONFIG SET busy-reply-threshold 1");
     assertThat(call(first, "SCRIPT KILL")).startsWith("NOTBUSY");
     try (TestSocket caller = new TestSocket(TestServers.proxyPort(first))) {
       caller.send(new String[] {"EVAL", "while true do end", "1", "a"});

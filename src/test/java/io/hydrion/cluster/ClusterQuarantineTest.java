@@ -222,9 +222,9 @@ class ClusterQuarantineTest extends TwoNodes {
     Hydrion replica = replicaOf(first, Map.of());
     assertThat(call(replica, "CLIENT PAUSE 1000000 WRITE")).isEqualTo("OK");
     call(first, "SET b " + "2".repeat(1 << 20)); // too large for the paused replica to read ahead
-    assertThat(call(first, "CONFIG SET repl-timeout 1")).isEqualTo("OK");
+    assertThat(callDirect(first, "CONFIG SET repl-timeout 1")).isEqualTo("OK");
     assertThat(call(first, "DISK.PURGE")).isEqualTo("OK"); // empties the replication backlog
-    call(first, "CONFIG SET repl-timeout 60");
+    callDirect(first, "CONFIG SET repl-timeout 60");
     call(replica, "CLIENT KILL TYPE master");
     assertThat(call(replica, "CLIENT UNPAUSE")).isEqualTo("OK");
 
@@ -385,7 +385,7 @@ class ClusterQuarantineTest extends TwoNodes {
     Files.createDirectory(home(first));
     Files.write(home(first).resolve("20000101-000000-000-reset.rdb"), new byte[1]);
     Path renamed = Files.write(home(first).resolve("keep.rdb"), new byte[1]);
-    call(first, "CONFIG SET cluster-quarantine-size 1000 rdbcompression no");
+    callDirect(first, "CONFIG SET cluster-quarantine-size 1000 rdbcompression no");
     sweep("x".repeat(5000));
     Path large = files(first).getFirst();
     sweep("small");

@@ -328,7 +328,7 @@ class ClusterSafetyTest extends TwoNodes {
           .contains("user app on", "~a\"b", "+set", "(%R~c")
           .doesNotContain("gone");
       assertThat(call(node, "CONFIG GET cluster-replicas")).isEqualTo("[cluster-replicas, 2]");
-      assertThat(call(node, "CONFIG GET maxclients")).doesNotContain(" 77]");
+      assertThat(call(node, "CONFIG GET maxclients")).isEqualTo("[maxclients, 77]");
     }
   }
 

@@ -60,7 +60,7 @@ class ClusterSetSlotTest extends TwoNodes {
   void moveThatFails_isAnError_andLeavesTheKeys() {
     call(first, "SETRANGE b 3000000 x");
     call(first, "SETRANGE {b}2 3000000 x");
-    call(second, "CONFIG SET maxmemory 1mb");
+    callDirect(second, "CONFIG SET maxmemory 1mb");
     assertThat(call(first, SET_SLOT + "MIGRATING " + id(second))).contains("failed", "maxmemory");
     assertThat(call(first, "EXISTS b {b}2")).isEqualTo("2");
   }

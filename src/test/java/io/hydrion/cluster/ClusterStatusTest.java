@@ -119,7 +119,7 @@ class ClusterStatusTest extends TwoNodes {
   void moveThatFails_isNamed_untilItIsRepeated() {
     call(first, "SET b 1");
     call(second, "SET a 1");
-    call(second, "CONFIG SET maxmemory 1");
+    callDirect(second, "CONFIG SET maxmemory 1");
     startMove("b", first, second);
     awaitStatus(
         second,
@@ -127,7 +127,7 @@ class ClusterStatusTest extends TwoNodes {
         "repeat CLUSTER MIGRATESLOTS");
     assertThat(call(first, "CLUSTER INFO")).contains("above maxmemory");
 
-    call(second, "CONFIG SET maxmemory 0");
+    callDirect(second, "CONFIG SET maxmemory 0");
     startMove("b", first, second);
     awaitNoProblem();
   }
@@ -160,7 +160,7 @@ class ClusterStatusTest extends TwoNodes {
   void leave_isShown_andEndsWithAnError_whenItsMovesKeepFailing() {
     call(first, "SET k596 1"); // this key is in slot 0, which migrates first
     call(second, "SET a 1");
-    call(second, "CONFIG SET maxmemory 1");
+    callDirect(second, "CONFIG SET maxmemory 1");
     CompletableFuture<String> reply =
         CompletableFuture.supplyAsync(
             () -> call(first, "CLUSTER LEAVE"), Thread::startVirtualThread);

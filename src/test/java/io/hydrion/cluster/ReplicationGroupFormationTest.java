@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
 import io.hydrion.testing.FullDisk;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
@@ -83,7 +84,7 @@ class ReplicationGroupFormationTest extends RealNodes {
     assertThat(run(first, "SET a 1")).isEqualTo("OK");
 
     disk.setFreeSpace(0);
-    first.client().call("CONFIG", "SET", "save", "3600 1");
+    TestServers.engine(first).context().settings().set("save", "3600 1");
     run(first, "BGSAVE");
     awaitReply(second, "ROLE", "master");
     assertThat(run(second, "INCR a")).isEqualTo("2");

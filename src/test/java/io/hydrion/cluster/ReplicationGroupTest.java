@@ -146,6 +146,11 @@ class ReplicationGroupTest {
     String run(String command) {
       return KeptServers.run(server.client(), command.split(" "));
     }
+
+    /** Changes a setting on this node alone. */
+    void set(String name, String value) {
+      assertThat(TestServers.engine(server).context().settings().set(name, value)).isNull();
+    }
   }
 
   private void form(String... lines) throws IOException {
@@ -384,7 +389,7 @@ class ReplicationGroupTest {
     assertThat(call(client, "REPLCONF cluster-relay 127.0.0.1:1 127.0.0.1:2 true default other"))
         .startsWith("ERR Unrecognized");
 
-    primary.run("CONFIG SET ip-deny 127.0.0.9");
+    primary.set("ip-deny", "127.0.0.9");
     Socket denied =
         keep(new Socket("127.0.0.1", replica.proxyPort, InetAddress.getByName("127.0.0.9"), 0));
     assertThat(Bytes.string(denied.getInputStream().readAllBytes())).startsWith("-DENIED");
@@ -419,7 +424,7 @@ class ReplicationGroupTest {
 
   /** Checks that the replica, when it is full, closes a connection to admit a new one. */
   private void assertNewClientReplaces(WireClient stranger) throws IOException {
-    replica.run("CONFIG SET maxclients 1");
+    replica.set("maxclients", "1");
     assertThat(wire(replica.port).ask("QUIT")).isEqualTo("+OK");
     assertThat(stranger.isClosed()).isTrue();
   }
@@ -432,7 +437,7 @@ class ReplicationGroupTest {
     wire(replica.proxyPort).send("GET large\r\n".repeat(400) + "SET done 1\r\n");
     await().atMost(AWAIT_TIMEOUT).until(() -> primary.run("EXISTS done").equals("1"));
     assertThat(replica.run("CLIENT LIST")).doesNotContainPattern("omem=\\d{8}");
-    primary.server.client().call("CONFIG", "SET", "client-output-buffer-limit", "normal 8mb 0 0");
+    primary.set("client-output-buffer-limit", "normal 8mb 0 0");
     awaitInfo(primary, "client_output_buffer_limit_disconnections:1");
   }
 
@@ -450,7 +455,7 @@ class ReplicationGroupTest {
         .untilAsserted(() -> assertThat(replica.run("CLIENT LIST")).containsPattern("omem=\\d{5}"));
 
     // The periodic check that closes a stranger also applies the output buffer limits.
-    replica.run("CONFIG SET auth-timeout 1");
+    replica.set("auth-timeout", "1");
     assertThat(wire(replica.proxyPort).isClosed()).isTrue();
 
     for (int i = 0; i < 20; i++) {

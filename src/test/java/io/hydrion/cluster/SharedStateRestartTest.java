@@ -114,10 +114,10 @@ class SharedStateRestartTest extends RealNodes {
     nodes.forEach(SharedStateRestartTest::assertNewUsers);
 
     for (int i = 0; i < nodes.size(); i++) {
-      assertThat(run(nodes.get(i), "CONFIG SET maxmemory-samples 7")).isEqualTo("OK");
+      assertThat(run(nodes.get(i), "CONFIG SET replica-priority 7")).isEqualTo("OK");
       assertThat(run(nodes.get(i), "CONFIG REWRITE")).isEqualTo("OK");
       assertThat(Files.readString(file(i)))
-          .contains("maxmemory-samples 7", "requirepass old", "user reader on >reads")
+          .contains("replica-priority 7", "requirepass old", "user reader on >reads")
           .doesNotContain("replicaof", "min-replicas-sync", "user default");
     }
     nodes.parallelStream().forEach(Hydrion::close);
@@ -186,6 +186,39 @@ class SharedStateRestartTest extends RealNodes {
     restarted.close();
     assertThat(isOpen(node(2))).isFalse();
     await().atMost(AWAIT_TIMEOUT).until(() -> !isOpen(nodes.getFirst()));
+  }
+
+  @Test
+  void setting_reachesANodeThatWasDown_andYieldsToAnEditOfItsConfiguration() throws IOException {
+    List<Hydrion> nodes = form();
+    try (Jedis client = TwoNodes.direct(nodes.get(1))) {
+      call(client, "AUTH old");
+      call(client, "CONFIG SET timeout 300");
+      call(client, "CONFIG REWRITE");
+    }
+    nodes.get(2).close();
+    assertThat(run(nodes.getFirst(), "CONFIG SET timeout 500")).isEqualTo("OK");
+    Hydrion returned = node(2);
+    assertThat(run(returned, "CONFIG GET timeout")).contains("500");
+
+    awaitReady(returned);
+    assertThat(run(nodes.get(1), "CONFIG REWRITE")).isEqualTo("OK");
+    assertThat(Files.readString(file(1))).contains("timeout 300");
+    nodes.get(1).close();
+    Hydrion unedited = node(1);
+    assertThat(run(unedited, "CONFIG GET timeout")).contains("500");
+
+    awaitReady(unedited);
+    returned.close();
+    Hydrion edited = node(2, "--timeout", "700");
+    assertThat(run(edited, "CONFIG GET timeout")).contains("700");
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .untilAsserted(
+            () ->
+                assertThat(run(unedited, "CLUSTER PROBLEMS"))
+                    .contains(edited.port() + " differ from", " in timeout."));
+    assertThat(run(unedited, "CONFIG GET timeout")).contains("500");
   }
 
   private static boolean isOpen(Hydrion node) {

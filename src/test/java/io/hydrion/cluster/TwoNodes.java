@@ -111,6 +111,13 @@ public abstract class TwoNodes {
     }
   }
 
+  /** Runs a command on a node's own port, where CONFIG SET changes only that node. */
+  static String callDirect(Hydrion server, String command) {
+    try (Jedis client = direct(server)) {
+      return call(client, command);
+    }
+  }
+
   static void awaitReply(Hydrion server, String command, String... parts) {
     await()
         .atMost(AWAIT_TIMEOUT)

@@ -180,6 +180,7 @@ final class AdministrativeCalls {
         call("CONFIG SET appendonly yes").withoutLog().after("DEBUG LOADAOF"),
         call("CONFIG SET appendfsync no").after("CONFIG SET appendfsync always"),
         call("CONFIG SET shards 2").after("CONFIG SET shards 16"),
+        call("CONFIG UNSET hz"),
         call("CONFIG RESETSTAT"),
         call("REPLICAOF 127.0.0.1 1").effect(Effect.REFUSES_WRITES).after("REPLICAOF NO ONE"),
         call("SLAVEOF NO ONE"),

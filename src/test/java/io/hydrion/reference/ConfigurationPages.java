@@ -32,6 +32,9 @@ final class ConfigurationPages {
       directives as its keys, which may be grouped under `server`, `storage`, `persistence`, `cluster` and `logging`.
       YAML's aliases and custom tags are refused.
 
+      In a group or a cluster, CONFIG SET on the proxy port changes the directives that are marked *shared* on all nodes.
+      [The rules for settings](cluster.md#settings) explain the marks, and when a file wins. `CONFIG UNSET` undoes a CONFIG SET.
+
       Bytes take a unit: `kb`, `mb` and `gb` count in 1024s, and `k`, `m` and `g` in 1000s.
 
       `hydrion check-config FILE` checks a file. `CONFIG SOURCES *` tells where each value of a running server comes from.
@@ -105,7 +108,20 @@ final class ConfigurationPages {
           case IMMUTABLE -> "Read at the start";
           case PROTECTED -> "Changes at run time with `enable-protected-configs`";
         }
+        + scope(directive)
         + (directive.alias() != null ? " · Also called " + quoted(directive.alias()) : "");
+  }
+
+  private static String scope(Directive<?> directive) {
+    return switch (directive.scope()) {
+      case NODE ->
+          directive.mutability() == Directive.Mutability.IMMUTABLE || directive.statement()
+              ? ""
+              : " · Per node";
+      case UNIFORM -> " · Same on each node";
+      case SHARED -> " · Shared";
+      case ALWAYS_SHARED -> " · Always shared";
+    };
   }
 
   private static String names(Support support) {

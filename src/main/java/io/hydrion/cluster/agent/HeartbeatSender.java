@@ -5,6 +5,7 @@ import io.hydrion.cluster.controller.Heartbeat;
 import io.hydrion.cluster.raft.Heartbeats;
 import io.hydrion.cluster.raft.Voters;
 import io.hydrion.cluster.topology.ClusterHealth;
+import io.hydrion.cluster.topology.ClusterVersions;
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.Node;
 import java.io.IOException;
@@ -81,6 +82,7 @@ final class HeartbeatSender {
         this::heartbeat,
         it != null && it.refusesWrites(),
         ownProblems(),
+        it != null && state.topology().version() > ClusterVersions.FIRST ? it.settings() : null,
         now,
         state.leaseMillis() / 3,
         verdict -> {

@@ -51,6 +51,9 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
     /** A question about the code of function libraries. */
     LIBRARIES(32),
 
+    /** The question of a {@link io.hydrion.cluster.SettingsSurvey}. */
+    SETTINGS(40),
+
     /**
      * Asks a replica to take over from its primary. The response is empty on success, or the reason
      * for refusing.

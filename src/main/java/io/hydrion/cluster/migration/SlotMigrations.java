@@ -11,6 +11,7 @@ import static io.hydrion.config.Directives.SHUTDOWN_TIMEOUT;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.NodeProblems;
+import io.hydrion.cluster.SettingsSurvey;
 import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.controller.Placement;
 import io.hydrion.cluster.migration.MigrationMessage.Kind;
@@ -339,6 +340,17 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     return server.quorum().ask(node, message, timeoutMillis);
   }
 
+  /** Asks the given node about settings. */
+  public CompletableFuture<byte[]> askSettings(String node, byte[] question, long timeoutMillis) {
+    byte[] message = new MigrationMessage(Kind.SETTINGS, 0, question).toBytes();
+    return server.quorum().ask(node, message, timeoutMillis);
+  }
+
+  @Override
+  public Map<String, Integer> settings() {
+    return cluster.sharedSettings().hashes();
+  }
+
   @Override
   public boolean refusesWrites() {
     return server.refusesWrites();
@@ -415,6 +427,9 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
         case PROBE -> switchover.probe();
         case STREAM -> server.streams().answer(message.body());
         case LIBRARIES -> cluster.libraries().copies().answer(message.body());
+        case SETTINGS ->
+            CompletableFuture.completedFuture(
+                SettingsSurvey.answer(server.context().settings(), message.body()));
         case LEARN -> cluster.learn(message.from()).thenApply(done -> Bytes.EMPTY);
         case STORES -> cluster.learn(message.from()).thenCompose(done -> storesRevision());
         case RUNNING -> {

@@ -48,6 +48,7 @@ public final class Heartbeats {
    * @param diskProblem see {@link Voters#problem}
    * @param refusesWrites whether the sender rejects writes because of a disk error
    * @param problems all of the sender's problems, for the cluster status
+   * @param settings hashes of the sender's settings; null while it loads, and in cluster version 1
    */
   private record Request(
       String cluster,
@@ -56,7 +57,8 @@ public final class Heartbeats {
       boolean hasVoter,
       @Nullable String diskProblem,
       boolean refusesWrites,
-      List<String> problems) {}
+      List<String> problems,
+      @Nullable Map<String, Integer> settings) {}
 
   /**
    * The response to a heartbeat.
@@ -177,6 +179,7 @@ public final class Heartbeats {
       Supplier<Heartbeat> report,
       boolean refusesWrites,
       List<String> problems,
+      @Nullable Map<String, Integer> settings,
       long now,
       long timeoutMillis,
       Consumer<Verdict> then) {
@@ -195,7 +198,8 @@ public final class Heartbeats {
                 voting.voter() != null,
                 voting.problem(),
                 refusesWrites,
-                problems);
+                problems,
+                settings);
     Consumer<Verdict> take =
         verdict -> {
           misses = 0;
@@ -284,6 +288,7 @@ public final class Heartbeats {
         question.diskProblem == null,
         question.refusesWrites,
         question.problems);
+    leading.onSettings(question.report.id(), question.settings);
     long leaseNanos = leading.onHeartbeat(question.report);
     boolean isReleased = leading.hasReleased(question.report.id());
     Topology newest = topology.get();

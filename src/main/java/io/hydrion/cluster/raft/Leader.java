@@ -75,6 +75,9 @@ public final class Leader {
   /** The problems that each node reports about itself, by node ID. */
   private final Map<String, List<String>> problems = new HashMap<>();
 
+  /** The settings that each node reports, by node ID. */
+  private final Map<String, Map<String, Integer>> settings = new HashMap<>();
+
   private long progressNanos;
   private boolean isChanging;
   private boolean isChangingVoters;
@@ -168,6 +171,15 @@ public final class Leader {
     }
   }
 
+  /** Records the settings in a node's heartbeat; null if it has not told them. */
+  void onSettings(String node, @Nullable Map<String, Integer> own) {
+    if (own != null && topology.get().node(node) != null) {
+      settings.put(node, own);
+    } else {
+      settings.remove(node);
+    }
+  }
+
   /** Whether a node has been removed, and the cluster can do without its vote. */
   boolean hasReleased(String node) {
     Topology current = topology.get();
@@ -190,6 +202,7 @@ public final class Leader {
     Set<String> voters = voter.voters();
     unable.retainAll(voters);
     problems.keySet().removeIf(node -> current.node(node) == null);
+    settings.keySet().removeIf(node -> current.node(node) == null);
     ClusterHealth health = controller.health(current, id, voters, unable, clock.nanos());
     for (Node node : current.nodes()) {
       List<String> own = problems.getOrDefault(node.id(), List.of());
@@ -197,7 +210,7 @@ public final class Leader {
         health = health.withProblemsOf(node.info(), own);
       }
     }
-    return health;
+    return health.withDifferences(current, settings::get);
   }
 
   /**

@@ -1,10 +1,16 @@
 package io.hydrion.cluster.topology;
 
 import io.hydrion.util.text.Printable;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What the leader knows about the state of its cluster. Nodes are named by their ids.
@@ -22,6 +28,12 @@ public record ClusterHealth(
     Map<String, Integer> shardTolerance,
     List<String> problems) {
   private static final int PROBLEM_LENGTH_MAX = 600;
+  private static final int DIFFERENCES_MAX = 10;
+
+  private static final String DIFFERENCE =
+      "The settings of %s differ from those of %s in %s. Compare them with CONFIG GET. Correct the"
+          + " configuration, or use CONFIG SET, which on a proxy port changes a shared setting on"
+          + " all nodes.";
 
   /** The health reported by a node that cannot reach a leader. */
   public static final ClusterHealth NO_LEADER =
@@ -66,6 +78,50 @@ public record ClusterHealth(
             .map(Printable::line);
     List<String> all = Stream.concat(problems.stream(), sentences).distinct().toList();
     return new ClusterHealth(leader, voters, quorumTolerance, shardTolerance, all);
+  }
+
+  /**
+   * Returns a copy that names the running nodes whose settings differ from the most common ones. It
+   * shows no value, since CLUSTER INFO has the problems too. Witnesses have no data, and may
+   * differ.
+   *
+   * @param settings by node ID, see {@link MetadataQuorum.Service#settings}; null if unknown
+   */
+  public ClusterHealth withDifferences(
+      Topology topology, Function<String, @Nullable Map<String, Integer>> settings) {
+    Map<Map<String, Integer>, List<String>> groups = new LinkedHashMap<>();
+    for (Node node : topology.nodes()) {
+      Map<String, Integer> own = settings.apply(node.id());
+      if (own != null && !node.hasFailed() && !node.info().isWitness()) {
+        groups.computeIfAbsent(own, any -> new ArrayList<>()).add(node.info().address());
+      }
+    }
+    var bySize =
+        groups.entrySet().stream()
+            .sorted(Comparator.comparingInt(group -> -group.getValue().size()))
+            .limit(1 + DIFFERENCES_MAX)
+            .toList();
+    List<String> all = new ArrayList<>(problems);
+    for (int i = 1; i < bySize.size(); i++) {
+      Map<String, Integer> usual = bySize.getFirst().getKey();
+      Map<String, Integer> other = bySize.get(i).getKey();
+      List<String> names =
+          Stream.concat(usual.keySet().stream(), other.keySet().stream())
+              .filter(name -> !Objects.equals(usual.get(name), other.get(name)))
+              .distinct()
+              .sorted()
+              .toList();
+      all.add(
+          DIFFERENCE.formatted(
+              listed(bySize.get(i).getValue()),
+              bySize.getFirst().getValue().getFirst(),
+              listed(names)));
+    }
+    return new ClusterHealth(leader, voters, quorumTolerance, shardTolerance, all);
+  }
+
+  private static String listed(List<String> items) {
+    return Printable.abbreviate(String.join(", ", items), PROBLEM_LENGTH_MAX / 3);
   }
 
   /**

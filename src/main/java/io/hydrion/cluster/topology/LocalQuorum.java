@@ -107,7 +107,12 @@ public final class LocalQuorum implements MetadataQuorum {
         health = health.withProblemsOf(node.info(), service.problems());
       }
     }
-    return health;
+    return health.withDifferences(
+        topology,
+        node -> {
+          Service service = services.get(node);
+          return service == null ? null : service.settings();
+        });
   }
 
   /** Only returns the nodes' offsets, because an in-process quorum cannot lose its majority. */

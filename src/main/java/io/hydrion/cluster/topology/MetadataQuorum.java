@@ -73,6 +73,12 @@ public interface MetadataQuorum extends AutoCloseable {
      */
     List<String> problems();
 
+    /**
+     * A hash of each value that should be the same on all nodes and is not the default, by the
+     * directive's name.
+     */
+    Map<String, Integer> settings();
+
     /** Whether this node refuses writes because of its disk, or would as a primary. */
     boolean refusesWrites();
 

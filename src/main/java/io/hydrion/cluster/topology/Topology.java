@@ -224,8 +224,8 @@ public final class Topology {
   }
 
   /**
-   * The cluster-wide key-value entries: users and settings (see {@code SharedState}), store and
-   * index definitions, the cluster version and lease durations.
+   * The cluster-wide key-value entries: users (see {@code SharedState}), settings, store and index
+   * definitions, the cluster version and lease durations.
    */
   public Map<String, String> shared() {
     return shared;

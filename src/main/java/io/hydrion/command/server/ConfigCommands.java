@@ -1,28 +1,22 @@
 package io.hydrion.command.server;
 
-import static io.hydrion.config.Directives.IP_ALLOW;
-import static io.hydrion.config.Directives.IP_DENY;
-import static io.hydrion.config.Directives.SHARDS;
 import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.cluster.Cluster;
-import io.hydrion.cluster.SharedState;
+import io.hydrion.command.ConfigChange;
 import io.hydrion.command.Help;
-import io.hydrion.command.Offload;
 import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.session.Session;
-import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.AuditPolicy;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.util.text.ConfigText;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -33,7 +27,6 @@ public final class ConfigCommands {
   private final Runnable resetStatistics;
   private final Consumer<Session> closeDenied;
   private final Supplier<@Nullable Cluster> currentCluster;
-  private final Supplier<@Nullable SharedState> sharedState;
 
   /**
    * @param closeDenied closes all clients from addresses that are not allowed, except the given one
@@ -41,12 +34,10 @@ public final class ConfigCommands {
   public ConfigCommands(
       Runnable resetStatistics,
       Consumer<Session> closeDenied,
-      Supplier<@Nullable Cluster> currentCluster,
-      Supplier<@Nullable SharedState> sharedState) {
+      Supplier<@Nullable Cluster> currentCluster) {
     this.resetStatistics = resetStatistics;
     this.closeDenied = closeDenied;
     this.currentCluster = currentCluster;
-    this.sharedState = sharedState;
   }
 
   /** Returns the definitions of the commands that this class implements. */
@@ -77,7 +68,7 @@ public final class ConfigCommands {
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
         .complexity("O(1)")
         .summary("Writes the current configuration to the configuration file.")
-        .run((request, out) -> reply(request.settings().rewrite(), out));
+        .run((request, out) -> out.okOr(request.settings().rewrite()));
     container
         .sub("SET", -4, "2.0.0", ADMIN | NOSCRIPT | LOADING | STALE)
         .syntax("parameter value [parameter value ...]")
@@ -94,6 +85,14 @@ public final class ConfigCommands {
         .complexity("O(N), N = parameters")
         .summary("Tells where the values of the parameters that match the patterns come from.")
         .run(ConfigCommands::sources);
+    container
+        .sub("UNSET", -3, "8.0.0", ADMIN | NOSCRIPT | LOADING | STALE)
+        .syntax("parameter=<parameter> [...]")
+        .tips("request_policy:all_nodes", "response_policy:all_succeeded")
+        .audit(AuditPolicy.WITH_DIRECTIVE_NAMES)
+        .complexity("O(N), N = parameters")
+        .summary("Undoes CONFIG SET, so that the configuration holds again.")
+        .run((request, out) -> change().unset(request, out, arguments(request)));
     return container;
   }
 
@@ -141,52 +140,16 @@ public final class ConfigCommands {
   }
 
   private void set(Request request, RespWriter out) {
-    boolean filtersAddresses = false;
-    boolean restripes = false;
     for (int i = 2; i + 1 < request.argc(); i += 2) {
       Directive<?> directive = Directive.find(request.text(i));
-      filtersAddresses |= directive == IP_ALLOW || directive == IP_DENY;
-      restripes |= directive == SHARDS;
       if (directive != null && directive.sensitive()) {
         request.redact(i + 1);
       }
     }
-    List<String> pairs = arguments(request);
-    Cluster cluster = currentCluster.get();
-    boolean wasAnnouncing = cluster != null && cluster.membership().isAnnouncing();
-    Supplier<@Nullable String> change =
-        () -> request.settings().set(pairs, request.session().addresses().isLoopback(), false);
-    if (restripes && request.isNested()) {
-      throw new CommandError("ERR shards cannot be changed inside a transaction");
-    }
-    // A running script or transaction keeps the settings with which it began.
-    String error = request.locks().betweenCommands(change);
-    if (error == null && filtersAddresses) {
-      closeDenied.accept(request.session());
-    }
-    SharedState shared = sharedState.get();
-    Map<String, String> entries =
-        shared == null || error != null ? Map.of() : shared.entries(pairs, request.session());
-    if (shared != null && !entries.isEmpty()) {
-      Offload.replyOk(request, out, () -> shared.publish(entries));
-    } else if (error == null
-        && cluster != null
-        && !wasAnnouncing
-        && cluster.membership().isAnnouncing()
-        && request.suspension().mayBlock()) {
-      request
-          .suspension()
-          .await(cluster.membership()::awaitAnnouncement, (set, reply) -> reply.ok());
-    } else {
-      reply(error, out);
-    }
+    change().set(request, out, arguments(request));
   }
 
-  private static void reply(@Nullable String error, RespWriter out) {
-    if (error == null) {
-      out.ok();
-    } else {
-      out.error(error);
-    }
+  private ConfigChange change() {
+    return new ConfigChange(currentCluster.get(), closeDenied);
   }
 }

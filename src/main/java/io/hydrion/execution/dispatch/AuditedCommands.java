@@ -63,8 +63,8 @@ public final class AuditedCommands {
     StringJoiner names = new StringJoiner(" ");
     int end = Math.min(request.argc(), 2 * NAMES_MAX);
     AuditPolicy policy = request.command().audit();
-    if (policy == AuditPolicy.WITH_DIRECTIVES) {
-      for (int i = 2; i < end; i += 2) {
+    if (policy == AuditPolicy.WITH_DIRECTIVES || policy == AuditPolicy.WITH_DIRECTIVE_NAMES) {
+      for (int i = 2; i < end; i += policy == AuditPolicy.WITH_DIRECTIVES ? 2 : 1) {
         Directive<?> directive = Directive.find(request.text(i, NAME_MAX));
         names.add(directive == null ? "?" : directive.name());
       }

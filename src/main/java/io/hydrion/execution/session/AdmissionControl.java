@@ -198,7 +198,7 @@ public final class AdmissionControl {
    *     undo a mistake
    * @param close closes a client
    */
-  public void closeDenied(Session author, Consumer<Session> close) {
+  public void closeDenied(@Nullable Session author, Consumer<Session> close) {
     List<Session> clients;
     // Taking the lock waits for connections that are still being admitted under the old ip-allow
     // and ip-deny lists.

@@ -20,6 +20,9 @@ public enum AuditPolicy {
    */
   WITH_DIRECTIVES,
 
+  /** As {@link #WITH_DIRECTIVES}, for a command whose arguments are only names. */
+  WITH_DIRECTIVE_NAMES,
+
   /**
    * The audit log records the command, its outcome and, on success, the user name that follows the
    * subcommand, as in ACL SETUSER.

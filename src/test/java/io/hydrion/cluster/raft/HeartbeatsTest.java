@@ -69,7 +69,7 @@ class HeartbeatsTest {
             false, false);
 
     for (int i = 0; i < 10; i++) {
-      heartbeats.send(() -> report, false, List.of(), 0, 60_000, verdict -> {});
+      heartbeats.send(() -> report, false, List.of(), null, 0, 60_000, verdict -> {});
       loop.take().run();
     }
 

@@ -6,6 +6,7 @@ import static io.hydrion.protocol.spec.CommandFlags.NOSCRIPT;
 import static io.hydrion.protocol.spec.CommandFlags.READONLY;
 import static io.hydrion.protocol.spec.CommandFlags.WRITE;
 
+import io.hydrion.command.ConfigChange;
 import io.hydrion.command.MatchPattern;
 import io.hydrion.config.Directive;
 import io.hydrion.execution.CommandDefinition;
@@ -58,11 +59,13 @@ final class QueryCommands {
   private static final String PER_MATCH =
       "O(N), N = the postings of the query's terms and its matches";
 
+  private final ModuleContext context;
   private final Indexes indexes;
   private final IndexQueries runner;
   private final Cursors cursors;
 
   QueryCommands(ModuleContext context, Indexes indexes) {
+    this.context = context;
     this.indexes = indexes;
     runner = new IndexQueries(context, indexes);
     cursors = context.queries().cursors();
@@ -152,7 +155,7 @@ final class QueryCommands {
             .syntax("action=<GET | SET> option [value]")
             .complexity("O(1)")
             .summary("Reads or sets the search-* directives of this node, under their older names.")
-            .run(QueryCommands::config),
+            .run(this::config),
         query("FT.SPELLCHECK", -3, WITH_OPTIONS)
             .complexity(
                 "O(N) for each word of the query, N = the words of the index and dictionaries")
@@ -256,7 +259,7 @@ final class QueryCommands {
     }
   }
 
-  private static void config(Request request, RespWriter out) {
+  private void config(Request request, RespWriter out) {
     String name = Bytes.upper(request.text(2));
     if (request.is(1, "get") && request.argc() == 3) {
       Map<String, String> values = new TreeMap<>();
@@ -275,7 +278,8 @@ final class QueryCommands {
     } else {
       Directive<?> directive = OPTIONS.get(name);
       if (directive != null) {
-        out.okOr(request.settings().set(directive.name(), request.text(3)));
+        new ConfigChange(context.cluster(), author -> {})
+            .set(request, out, List.of(directive.name(), request.text(3)));
       } else {
         throw new CommandError("Invalid option");
       }

@@ -24,7 +24,7 @@ public final class SearchModule implements ServerModule {
   public static final Directive<String> SEARCH_ON_TIMEOUT =
       choice("search-on-timeout", "fail", "fail", "return");
   public static final Directive<Integer> SEARCH_BUILD_THREADS =
-      integer("search-build-threads", 0, 16, 0);
+      integer("search-build-threads", 0, 16, 0).perNode();
   public static final Directive<Integer> SEARCH_DEFAULT_DIALECT =
       integer("search-default-dialect", 1, 4, 1);
   public static final Directive<Integer> SEARCH_MIN_PREFIX =
