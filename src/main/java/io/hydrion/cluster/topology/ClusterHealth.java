@@ -30,11 +30,6 @@ public record ClusterHealth(
   private static final int PROBLEM_LENGTH_MAX = 600;
   private static final int DIFFERENCES_MAX = 10;
 
-  private static final String DIFFERENCE =
-      "The settings of %s differ from those of %s in %s. Compare them with CONFIG GET. Correct the"
-          + " configuration, or use CONFIG SET, which on a proxy port changes a shared setting on"
-          + " all nodes.";
-
   /** The health reported by a node that cannot reach a leader. */
   public static final ClusterHealth NO_LEADER =
       withoutLeader(
@@ -112,10 +107,13 @@ public record ClusterHealth(
               .sorted()
               .toList();
       all.add(
-          DIFFERENCE.formatted(
-              listed(bySize.get(i).getValue()),
-              bySize.getFirst().getValue().getFirst(),
-              listed(names)));
+          ("The settings of %s differ from those of %s in %s. Compare them with CONFIG GET. Correct"
+               + " the configuration, or use CONFIG SET, which on a proxy port changes a shared"
+               + " setting on all nodes.")
+              .formatted(
+                  listed(bySize.get(i).getValue()),
+                  bySize.getFirst().getValue().getFirst(),
+                  listed(names)));
     }
     return new ClusterHealth(leader, voters, quorumTolerance, shardTolerance, all);
   }
