@@ -117,7 +117,7 @@ public final class PartialRestore {
           destination.requireSupported(key);
           headroom.require(key, place.store);
           keys.add(router, place.database, key);
-          progress.update(() -> "Restored " + keys.restored + " keys");
+          progress.update(() -> "Read " + matches + " selected keys");
         });
   }
 
