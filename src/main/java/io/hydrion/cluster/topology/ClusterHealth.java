@@ -108,8 +108,8 @@ public record ClusterHealth(
               .toList();
       all.add(
           ("The settings of %s differ from those of %s in %s. Compare them with CONFIG GET. Correct"
-               + " the configuration, or use CONFIG SET, which on a proxy port changes a shared"
-               + " setting on all nodes.")
+                  + " the configuration, or use CONFIG SET, which on a proxy port changes a shared"
+                  + " setting on all nodes.")
               .formatted(
                   listed(bySize.get(i).getValue()),
                   bySize.getFirst().getValue().getFirst(),
