@@ -57,8 +57,8 @@ public final class Directive<T> {
      */
     ACCEPTED,
     /**
-     * The directive belongs to an unimplemented security feature. Any value but the default fails
-     * startup and is refused by CONFIG SET.
+     * The directive belongs to an unimplemented feature that its user would rely on, such as a
+     * safeguard. Any value but the default fails startup and is refused by CONFIG SET.
      */
     REFUSED
   }
@@ -73,6 +73,7 @@ public final class Directive<T> {
 
   private @Nullable String alias;
   private Mutability mutability = Mutability.MUTABLE;
+  private String refusalReason = "";
   private Support support = Support.SUPPORTED;
   private @Nullable Scope scope;
   private boolean sensitive;
@@ -144,6 +145,12 @@ public final class Directive<T> {
   }
 
   Directive<T> refused() {
+    return refused("is a security setting that Hydrion cannot honour");
+  }
+
+  /** Refuses all values but the default, with an error in which the reason follows the name. */
+  Directive<T> refused(String reason) {
+    refusalReason = reason;
     support = Support.REFUSED;
     return this;
   }
@@ -314,7 +321,7 @@ public final class Directive<T> {
    */
   @Nullable String refusal(Object value) {
     return support == Support.REFUSED && !value.equals(defaultValue)
-        ? "'" + name + "' is a security setting that Hydrion cannot honour"
+        ? "'" + name + "' " + refusalReason
         : null;
   }
 

@@ -3,6 +3,7 @@ package io.hydrion.config;
 import static io.hydrion.config.DirectiveTypes.bool;
 import static io.hydrion.config.DirectiveTypes.bytes;
 import static io.hydrion.config.DirectiveTypes.choice;
+import static io.hydrion.config.DirectiveTypes.memoryOrPercent;
 import static io.hydrion.config.DirectiveTypes.number;
 import static io.hydrion.config.DirectiveTypes.row;
 import static io.hydrion.config.DirectiveTypes.text;
@@ -31,13 +32,16 @@ final class NewerDirectives {
           // Without this file, the server would start with other data.
           textOrNone("preload-file").immutable().refused(),
 
+          // A monitor that orders CLUSTER SLOT-STATS by these metrics would get only errors.
+          words("cluster-slot-stats-enabled", "no")
+              .refused("is not supported: slots have only a key count. INFO.SLOW finds hot keys"),
+
           // Unimplemented features: non-default values cause a warning.
           count("aof-load-corrupt-tail-max-size", 0).accepted(),
           textOrNone("cluster-announce-client-ipv4").accepted(),
           textOrNone("cluster-announce-client-ipv6").accepted(),
           count("cluster-announce-client-port", 0).accepted(),
           count("cluster-announce-client-tls-port", 0).accepted(),
-          words("cluster-slot-stats-enabled", "no").accepted(),
           textOrNone("hash-seed").immutable().sensitiveValue().accepted(),
           bool("key-memory-histograms", "no").accepted(),
           choice("log-timestamp-format", "legacy", "legacy", "iso8601", "milliseconds").accepted(),
@@ -54,6 +58,7 @@ final class NewerDirectives {
           count("hotkeys-top-k", 0).accepted(),
           bool("json-auto-create-deep-paths", "no").immutable().accepted(),
           count("maxclients-reserved", 0).accepted(),
+          memoryOrPercent("maxmemory-scripts", -100, Long.MAX_VALUE, 0).accepted(),
           words("priority-subnets", "").accepted(),
           text("repl-compression", "no").accepted(), // a codec in Valkey, a level in Redis
           bool("repl-throttling-enabled", "no").accepted(),
@@ -88,6 +93,7 @@ final class NewerDirectives {
           count("hotkeys-sampling-percentage", 1).stored(),
           count("hotkeys-window-seconds", 1).stored(),
           bool("io-threads-always-active", "no").stored(),
+          words("io-threads-client-types", "all").immutable().stored(),
           bool("json-legacy-rdb-depth-limit", "no").stored(),
           bool("lazyexpire-nested-arbitrary-keys", "yes").stored(),
           count("lookahead", 16).stored(),

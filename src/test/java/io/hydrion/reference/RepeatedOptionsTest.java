@@ -108,6 +108,9 @@ class RepeatedOptionsTest {
       if (!reply.startsWith("-")) {
         faults.add(twice.get(i) + " succeeds");
         return;
+      } else if (command.name().equals("info.slow")) { // a valid call would take a second
+        assertThat(reply).startsWith("-ERR " + option.token() + " option can only");
+        return;
       } else if (!reply.equals(call(once.get(i).words()))) {
         return;
       }
