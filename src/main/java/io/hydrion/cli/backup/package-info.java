@@ -3,7 +3,8 @@
  * saves a full sync of each primary in a folder, {@link io.hydrion.cli.backup.Restore} sends such a
  * folder to an empty {@link io.hydrion.cli.backup.Deployment}, and {@link
  * io.hydrion.cli.backup.LiveImport} replicates from the primaries of a running deployment. {@link
- * io.hydrion.cli.backup.Reimport} sends a file that a node has quarantined. A backup uses one
+ * io.hydrion.cli.backup.PartialRestore} sends some keys of a backup to a deployment in use, and
+ * {@link io.hydrion.cli.backup.Reimport} a file that a node has quarantined. A backup uses one
  * thread per primary. An import uses two: one spools what the primary sends, and the other replays
  * and compares it. Each connection is confined to one thread.
  */
