@@ -30,13 +30,18 @@ public final class StringValues {
 
   /** Sets a key to a string. */
   public void set(Entry entry, byte[] value, int off, int len, long expireAt) {
-    Encoding encoding =
-        len <= Bytes.LONG_TEXT_MAX && Bytes.isLong(value, off, len) ? Encoding.INT : Encoding.RAW;
     ValueType old = Database.typeOf(entry);
-    store(entry, encoding, len, expireAt, false);
-    Buffers.copy(value, off, entry.bytes(), entry.valueOffset(), len);
+    setQuietly(entry, value, off, len, expireAt);
     signals.overwritten(entry, old);
     signals.changedValue(entry);
+  }
+
+  /** Sets a key to a string. The caller signals the change. */
+  public void setQuietly(Entry entry, byte[] value, int off, int len, long expireAt) {
+    Encoding encoding =
+        len <= Bytes.LONG_TEXT_MAX && Bytes.isLong(value, off, len) ? Encoding.INT : Encoding.RAW;
+    store(entry, encoding, len, expireAt, false);
+    Buffers.copy(value, off, entry.bytes(), entry.valueOffset(), len);
   }
 
   /** Sets a key to an argument of the running command. A large one is not copied. */

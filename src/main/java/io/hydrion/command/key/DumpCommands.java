@@ -12,13 +12,17 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
+import io.hydrion.persistence.rdb.IgnoredValue;
 import io.hydrion.persistence.rdb.RdbReader;
+import io.hydrion.persistence.rdb.RdbType;
 import io.hydrion.persistence.rdb.RdbVersion;
 import io.hydrion.persistence.rdb.RdbWriter;
 import io.hydrion.persistence.rdb.ValueBuilder;
+import io.hydrion.persistence.rdb.ValueSink;
 import io.hydrion.persistence.rdb.encoding.Crc64;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
+import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -33,6 +37,8 @@ import io.hydrion.util.io.NewerFormatException;
 import io.hydrion.util.text.UserData;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -66,6 +72,7 @@ public final class DumpCommands {
   private static final int FOOT_BYTES = 10;
 
   private static final int PIECE_BYTES = 16 * 1024;
+  private static final int SHORT_BYTES = 4096;
   private static final int FREQUENCY_MAX = 255;
 
   private DumpCommands() {}
@@ -175,18 +182,56 @@ public final class DumpCommands {
     if (!isWhole(payload, request.worker().context().flags().skipsChecksums())) {
       throw new CommandError("ERR DUMP payload version or checksum are wrong");
     }
+    store(request, entry, parse(request, entry, payload), options, ttl);
+    out.ok();
+  }
+
+  /** Keeps a string that has no media type. */
+  private static final class PlainString extends IgnoredValue {
+    @Nullable RdbString value;
+
+    @Override
+    public void string(RdbString read) {
+      value = read;
+    }
+
+    @Override
+    public void contentType(byte[] type) {
+      value = null;
+    }
+  }
+
+  /** Reads a payload, and returns the step that stores its value with a given expiry time. */
+  private static LongConsumer parse(Request request, Entry entry, ByteBuffer payload) {
+    Database db = request.db();
+    // Most keys of an import are short strings, for which a draft would be most of the work.
+    if (!entry.exists() && payload.get(0) == RdbType.STRING && payload.limit() <= SHORT_BYTES) {
+      PlainString plain = new PlainString();
+      read(request, payload, plain);
+      RdbString text = plain.value;
+      if (text != null) {
+        return at -> db.strings().setQuietly(entry, text.bytes(), text.offset(), text.length(), at);
+      }
+    }
     ValueDraft draft = request.values().draft();
+    read(
+        request,
+        payload,
+        new ValueBuilder(draft, draft.partition(), draft.entry())
+            .limitObjects(MemoryCheck.valueBytesMax(request)));
+    Authorization.requireLinkedKeys(request, draft.partition(), draft.entry());
+    return at -> db.storeDraft(entry, draft, at);
+  }
+
+  private static void read(Request request, ByteBuffer payload, ValueSink sink) {
     try {
       int length = payload.limit() - FOOT_BYTES;
       int version = Bytes.getShort(foot(payload), 0);
-      ValueBuilder builder =
-          new ValueBuilder(draft, draft.partition(), draft.entry())
-              .limitObjects(MemoryCheck.valueBytesMax(request));
       int from = request.offset(3);
       RdbReader reader =
           payload.hasArray()
-              ? new RdbReader(request.bytes(3), from, from + length, version, builder)
-              : new RdbReader(payload.limit(length), version, builder);
+              ? new RdbReader(request.bytes(3), from, from + length, version, sink)
+              : new RdbReader(payload.slice(0, length), version, sink);
       reader.readValueWithElementsUpTo(request.memory().elementLengthMax());
     } catch (RdbFormatException corrupt) {
       if (corrupt.getCause() instanceof NewerFormatException newer) {
@@ -195,13 +240,10 @@ public final class DumpCommands {
       LOG.warn("RESTORE of a bad payload: {}", new UserData(String.valueOf(corrupt.getMessage())));
       throw new CommandError("ERR Bad data format");
     }
-    Authorization.requireLinkedKeys(request, draft.partition(), draft.entry());
-    store(request, entry, draft, options, ttl);
-    out.ok();
   }
 
   private static void store(
-      Request request, Entry entry, ValueDraft draft, Options options, long ttl) {
+      Request request, Entry entry, LongConsumer value, Options options, long ttl) {
     long expireAt = ttl == 0 || options.isAbsolute ? ttl : request.now() + ttl;
     if (expireAt < 0 || expireAt == Partition.NEVER) {
       expireAt = Partition.NEVER - 1;
@@ -214,7 +256,7 @@ public final class DumpCommands {
       return;
     }
     ValueType old = Database.typeOf(entry);
-    request.db().storeDraft(entry, draft, expireAt == 0 ? Partition.NEVER : expireAt);
+    value.accept(expireAt == 0 ? Partition.NEVER : expireAt);
     request.db().signals().changed(entry, KeyspaceEvents.GENERIC, "restore");
     EvictionPolicy policy = request.db().policy();
     long now = request.now();

@@ -3,8 +3,8 @@ package io.hydrion.persistence.rdb;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 
 /** The value types of the RDB format. */
-final class RdbType {
-  static final int STRING = 0;
+public final class RdbType {
+  public static final int STRING = 0;
   static final int LIST = 1;
   static final int SET = 2;
   static final int ZSET = 3;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
+import io.hydrion.memory.Allocations;
 import io.hydrion.persistence.rdb.encoding.Crc64;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawSocket;
@@ -17,6 +18,7 @@ import java.util.Random;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
 
 /** Tests DUMP and RESTORE for every type, and RESTORE with payloads that DUMP would not produce. */
 class RestoreTest {
@@ -81,6 +83,23 @@ class RestoreTest {
       call("XREADGROUP", "GROUP", "g", "d", "COUNT", "2", "STREAMS", key, ">");
       call("XDEL", key, "1-0", "1-1", "1-2");
     }
+  }
+
+  /** An import runs both commands for millions of keys. */
+  @Test
+  void shortString_isDumpedAndRestoredWithLittleGarbage() throws Throwable {
+    call("SET", "short", "x".repeat(64));
+    String payload = dump("short");
+    Executable round =
+        () -> {
+          for (int i = 0; i < 20; i++) {
+            dump("short");
+            call("DEL", "short");
+            assertThat(call("RESTORE", "short", "0", payload)).contains("OK");
+          }
+        };
+    assertThat(Allocations.copies(20, Allocations::byOtherThreads, round)).isLessThan(8000);
+    assertThat(call("GET", "short")).contains("x".repeat(64));
   }
 
   private static String dump(String key) throws Exception {

@@ -27,7 +27,7 @@ final class LzfCompressor {
   private static final int OVERHEAD = 4;
 
   private static final int DISTANCE_MAX = 8192;
-  private static final int HASH_BITS = 13;
+  private static final int HASH_BITS_MAX = 13;
 
   /**
    * Shorter repetitions are not looked for: they save little, and each takes as long as a long one.
@@ -48,6 +48,7 @@ final class LzfCompressor {
   private static final int SAMPLE_SPACING_MAX = 16 * SAMPLE_BYTES;
 
   private int[] last = {};
+  private int hashBits;
   private int base;
   private byte[] block = Bytes.EMPTY;
   private byte[] out = Bytes.EMPTY;
@@ -109,6 +110,7 @@ final class LzfCompressor {
     byte[] in = block;
     byte[] to = out;
     int[] table = last;
+    int dropped = Long.SIZE - hashBits;
     int shift = base + 1;
     base += end;
     int o = at;
@@ -116,7 +118,7 @@ final class LzfCompressor {
     int misses = 0;
     for (int i = 0; i <= end - Long.BYTES; ) {
       long word = Bytes.getLong(in, i);
-      int h = (int) ((word << 64 - 8 * HASHED_BYTES) * 0x9e3779b97f4a7c15L >>> 64 - HASH_BITS);
+      int h = (int) ((word << 64 - 8 * HASHED_BYTES) * 0x9e3779b97f4a7c15L >>> dropped);
       int from = table[h] - shift;
       table[h] = i + shift;
       if ((from | DISTANCE_MAX - (i - from)) < 0 || Bytes.getInt(in, from) != (int) word) {
@@ -161,9 +163,12 @@ final class LzfCompressor {
   }
 
   private boolean prepare(int len) {
-    if (last.length == 0) {
-      last = new int[1 << HASH_BITS];
-    } else if (len > Integer.MAX_VALUE - 64 - base) {
+    // A short string gets a small table, because each DUMP has a new compressor.
+    hashBits = Math.min(Integer.SIZE - Integer.numberOfLeadingZeros(len) + 2, HASH_BITS_MAX);
+    if (last.length < 1 << hashBits) {
+      last = new int[1 << hashBits];
+    }
+    if (len > Integer.MAX_VALUE - 64 - base) {
       Arrays.fill(last, 0);
       base = 0;
     }
