@@ -15,6 +15,8 @@ from common import Server, encode, fail, say
 
 CASES = {"redis-cluster": "Redis into a cluster", "redis-group": "Redis into a group", "group-cluster": "a group with events into a cluster"}
 PAUSE_MAX_MS = 1000
+HEADER = ["move", "copy", "comparison", "writes before the switch", "longest wait before it", "pause at the switch", "writes", "events", "lost"]
+PROGRESS_S = 10
 ROUND = 100 # writes
 STRIDE = 2_147_483_647 # a prime, so that the writes visit all keys before they repeat one
 STREAMS = 100
@@ -125,6 +127,9 @@ class Writer(threading.Thread):
     def end(self):
         self.is_ending = True
         self.join()
+        self.check()
+
+    def check(self):
         if self.error:
             fail(f"a write has failed: {self.error!r}")
 
@@ -178,6 +183,7 @@ def lost_events(reader, rounds, old):
 
 
 def fill(server, options):
+    say(f"Loading {options.keys:,} keys")
     common.load(server, 0, options.keys)
     common.pipe(server, [encode("SET", "count", 0)]
                 + [encode("RPUSH", "list", i) + encode("HSET", "hash", i, i) for i in range(options.keys // 50)]
@@ -199,18 +205,22 @@ def move(name, source, target, options):
         writers = [Writer(find_port, options.rate / ROUND, keys.round_of)]
         if name == "group-cluster":
             writers.append(Writer(find_port, options.event_rate / APPEND, lambda n: [append(n)]))
-        began_s, ended_s = time.monotonic(), {}
+        began_s, ended_s, shown_s = time.monotonic(), {}, 0
         tool = subprocess.Popen([*common.hydrion_command()[:-1], "import", "--from", f"127.0.0.1:{source.port}", "--port", str(target.port),
                                  "--switch", "--", "touch", switched], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         try:
             for line in tool.stdout:
-                if not re.match("Copying|Comparing|Following", line):
-                    say(f"  {time.monotonic() - began_s:5.1f} s: {line.rstrip()}")
+                now_s = time.monotonic() - began_s
+                if not re.match("Copying|Comparing|Following", line) or now_s - shown_s >= PROGRESS_S:
+                    shown_s = now_s
+                    say(f"  {now_s:5.1f} s: {line.rstrip()}")
+                for writer in writers:
+                    writer.check()
                 if line.startswith("Copied"):
-                    ended_s["copy"] = time.monotonic() - began_s
+                    ended_s["copy"] = now_s
                 elif "press Enter" in line:
-                    ended_s["comparison"] = time.monotonic() - began_s
-                    rate = writers[0].rounds * ROUND / ended_s["comparison"]
+                    ended_s["comparison"] = now_s
+                    rate = writers[0].rounds * ROUND / now_s
                     stall_ms = max(writer.take_longest_ms() for writer in writers)
                     print(file=tool.stdin, flush=True)
                 elif "Press Enter to try again" in line:
@@ -225,11 +235,14 @@ def move(name, source, target, options):
     if any(writer.port != target.port for writer in writers):
         fail("a client has not reached the target")
     pause_ms = max(writer.take_longest_ms() for writer in writers)
+    say(f"  The pause was {pause_ms:.0f} ms. Reading the writes back.")
     reader = Reader(target.port)
     lost = keys.lost(reader, writers[0].rounds, before) + sum(lost_events(reader, each.rounds, old_events) for each in writers[1:])
     events = sum(each.rounds * APPEND for each in writers[1:])
-    return ([CASES[name], f"{ended_s['copy']:.0f} s", f"{ended_s['comparison'] - ended_s['copy']:.0f} s", f"{rate:,.0f}/s", f"{stall_ms:.0f} ms",
-             f"**{pause_ms:.0f} ms**", f"{writers[0].rounds * ROUND:,}", f"{events:,}", f"**{lost}**"], pause_ms < PAUSE_MAX_MS and not lost)
+    row = [CASES[name], f"{ended_s['copy']:.0f} s", f"{ended_s['comparison'] - ended_s['copy']:.0f} s", f"{rate:,.0f}/s", f"{stall_ms:.0f} ms",
+           f"**{pause_ms:.0f} ms**", f"{writers[0].rounds * ROUND:,}", f"{events:,}", f"**{lost}**"]
+    say(common.table(HEADER, [row]))
+    return row, pause_ms < PAUSE_MAX_MS and not lost
 
 
 def main():
@@ -270,14 +283,13 @@ def main():
         if "group-cluster" in cases:
             with contextlib.ExitStack() as nodes:
                 results.append(move("group-cluster", group, Deployment(nodes, False, options.port), options))
-        header = ["move", "copy", "comparison", "writes before the switch", "longest wait before it", "pause at the switch", "writes", "events", "lost"]
         common.report("Moving in with hydrion import", servers, f"""\
 {options.keys:,} keys of {common.VALUE_BYTES} bytes, and a list and a hash of {options.keys // 50:,} elements, get {options.rate:,} writes a second.
 The group also has {options.events:,} events, and gets {options.event_rate:,} a second. All servers, the tool and the clients share this machine.
 The pause is the longest time between two replies to a client, from Enter until two seconds after the tool has ended.
 Every acknowledged write and event is then read back from the target.
 
-{common.table(header, [row for row, _ in results])}""", options.out or vars(options) == vars(parser.parse_args([])))
+{common.table(HEADER, [row for row, _ in results])}""", options.out or vars(options) == vars(parser.parse_args([])))
     if not all(holds for _, holds in results):
         fail("a pause has lasted a second or more, or a write is lost")
 
