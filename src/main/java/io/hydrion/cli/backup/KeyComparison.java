@@ -27,9 +27,9 @@ import org.jspecify.annotations.Nullable;
 final class KeyComparison implements Closeable {
   /*
    * A scan compares each key once, and each key that is written later is compared again. To compare
-   * a page of keys, we read them on the source, advance the follower to the source's replication
-   * offset, and read them on the target. A key that was written just before the offset was read may
-   * seem to differ. It is then read again in one transaction with the offset, which is exact.
+   * a page of keys, we advance the follower to the source's replication offset, and read them on
+   * both sides at once. A key that was written since the offset was read may seem to differ. It is
+   * then read again in one transaction with the offset, which is exact.
    *
    * A DUMP of a large key stalls the source, and would not fit into the pause of the switch. So when
    * a large key changes, only its length and its expiry time are compared again.
@@ -158,10 +158,9 @@ final class KeyComparison implements Closeable {
   /** Replays the latest writes and compares some keys; returns whether more are waiting. */
   boolean step() throws IOException {
     boolean isScanning = !scans.isEmpty();
+    catchUp();
     if (isScanning) {
       scanPage();
-    } else {
-      catchUp();
     }
     if (!isScanning || changed.size() >= PAGE_KEYS) {
       compareChanged();
@@ -269,6 +268,9 @@ final class KeyComparison implements Closeable {
       List<Probe> probes = probes(each.getKey(), each.getValue());
       count += probes.size();
       List<Probe> different = compare(each.getKey(), probes);
+      if (!different.isEmpty()) {
+        catchUp();
+      }
       // A key that has changed again will have another turn.
       different.removeIf(probe -> changed.contains(probe.key));
       confirm(different);
@@ -333,9 +335,10 @@ final class KeyComparison implements Closeable {
   private List<Probe> compare(int database, List<Probe> probes) throws IOException {
     Digests expected = new Digests(probes.size(), clock.millis() + HORIZON_MILLIS);
     source.select(database);
-    source.pipeline(commands(probes), expected::accept);
-    catchUp();
+    List<Object[]> commands = commands(probes);
+    source.send(commands);
     Digests found = readTarget(database, probes, expected.horizon);
+    source.receive(commands, expected::accept);
     List<Probe> different = new ArrayList<>();
     for (int i = 0; i < probes.size(); i++) {
       if (found.get(i) != expected.get(i)) {

@@ -13,6 +13,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -28,6 +29,9 @@ public final class LiveImport implements Closeable {
   private static final int ATTEMPTS_MAX = 5;
 
   private static final long RETRY_MILLIS = 1000;
+
+  /** If the switch command ends within this time, the clients reconnect before anything else. */
+  private static final long QUICK_MILLIS = 500;
 
   /** The first Redis major version that propagates absolute expiry times and has PEXPIRETIME. */
   private static final int VERSION_MIN = 7;
@@ -348,6 +352,11 @@ public final class LiveImport implements Closeable {
     int status = 0;
     if (command != null) {
       command.getOutputStream().close();
+      CompletableFuture<Process> ended = command.onExit();
+      if (ended.completeOnTimeout(command, QUICK_MILLIS, TimeUnit.MILLISECONDS).join().isAlive()) {
+        // Sentinels take a paused primary for a failed one, and would promote a replica.
+        pause.retire(complete.from, false);
+      }
       status = command.onExit().join().exitValue();
     }
     if (options.switches) {

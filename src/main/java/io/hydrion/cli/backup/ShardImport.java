@@ -84,7 +84,9 @@ final class ShardImport implements Closeable {
         for (Request request; (request = requests.poll()) != null; ) {
           request.result.complete(false);
         }
-        progress.update(() -> "The comparison begins again: " + e.getMessage());
+        if (!isClosed) {
+          progress.update(() -> "The comparison begins again: " + e.getMessage());
+        }
       }
     }
   }

@@ -59,12 +59,26 @@ final class SourceNode implements Closeable {
    * failure, because a key may have been replaced since its type was read.
    */
   void pipeline(List<Object[]> commands, ObjIntConsumer<Object> onReply) throws IOException {
+    send(commands);
+    receive(commands, onReply);
+  }
+
+  /** The first half of {@link #pipeline}. */
+  void send(List<Object[]> commands) throws IOException {
     retriable(
         () -> {
           for (Object[] words : commands) {
             client.send(words);
           }
           client.flush();
+          return true;
+        });
+  }
+
+  /** The second half of {@link #pipeline}. */
+  void receive(List<Object[]> commands, ObjIntConsumer<Object> onReply) throws IOException {
+    retriable(
+        () -> {
           for (int i = 0; i < commands.size(); i++) {
             onReply.accept(checked(commands.get(i), client.reply()), i);
           }

@@ -33,15 +33,29 @@ final class SourcePause implements Closeable {
     this.progress = progress;
   }
 
-  /** Throws unless pausing the given primaries would stop all writes. */
+  /** Throws unless pausing the given primaries would stop all writes, and can be undone. */
   static void check(CommandRouter from) throws IOException {
+    requirePrimary(from);
     for (NodeClient node : from.primaries()) {
-      if (!from.map().isGroup()
-          && !"master".equals(node.fields("INFO", "replication").get("role"))) {
-        throw new TransferException(
-            "--switch needs the primary, but " + node.address + " is a replica");
-      }
+      // A server checks the permission for a command when it queues it.
+      node.call("MULTI");
       node.call("CLIENT", "PAUSE", 0, "WRITE");
+      node.call("CLIENT", "UNPAUSE");
+      node.call("CLIENT", "KILL", "TYPE", "normal");
+      node.close(); // discards the transaction
+    }
+  }
+
+  /**
+   * Throws if a single server is a replica, or has become one. Pausing it would only hide the
+   * writes that its primary goes on taking. The failover of a cluster or group shows in its map.
+   */
+  private static void requirePrimary(CommandRouter from) throws IOException {
+    NodeClient node = from.primaries().getFirst();
+    if (from.map().isStandalone()
+        && !"master".equals(node.fields("INFO", "replication").get("role"))) {
+      throw new TransferException(
+          "--switch needs the primary, but " + node.address + " is a replica");
     }
   }
 
@@ -54,6 +68,7 @@ final class SourcePause implements Closeable {
   /** Makes the pause last. Writes may have resumed in between. */
   void extend(CommandRouter from) throws IOException {
     pause(from, LASTING_MILLIS);
+    requirePrimary(from);
   }
 
   private synchronized void pause(CommandRouter from, long millis) throws IOException {

@@ -8,6 +8,7 @@ import io.hydrion.testing.Integration;
 import io.hydrion.testing.NeedsPosix;
 import io.hydrion.testing.Program;
 import io.hydrion.util.io.SocketNetwork;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -137,6 +138,59 @@ class ImportSwitchTest extends Imports {
     running.tool().finish();
     running.assertFailsWith("the command has exited with 1");
     assertPaused(source.port());
+  }
+
+  @Test
+  void userWhoCouldNotEndThePause_isRefusedAtTheStart() throws Exception {
+    Hydrion source = server();
+    run(source.port(), "ACL SETUSER default -client|unpause");
+    follow(deployment(source.port()), deployment(server().port()), switching())
+        .assertFailsWith("client|unpause");
+    assertThat(output()).doesNotContain("Copied");
+    run(source.port(), "SET a 1");
+  }
+
+  @Test
+  @Integration
+  void primaryThatHasBecomeAReplica_cannotBeSwitchedFrom() throws Exception {
+    int old = real(Program.REDIS_SERVER, false);
+    int next = real(Program.REDIS_SERVER, false);
+    run(next, "REPLICAOF 127.0.0.1 " + old);
+    soon().until(() -> direct(next, "INFO replication").contains("master_link_status:up"));
+    Hydrion target = server();
+    Running running = follow(deployment(old), deployment(target.port()), switching());
+    run(next, "REPLICAOF NO ONE");
+    run(old, "REPLICAOF 127.0.0.1 " + next);
+    run(next, "SET a 1");
+    soon().until(() -> call(target, "GET a").equals("1"));
+    running.tool().finish();
+    running.assertFailsWith("--switch needs the primary");
+    run(next, "SET a 2");
+    soon().until(() -> direct(old, "GET a").equals("2"));
+  }
+
+  @Test
+  @Integration
+  @NeedsPosix
+  void replicas_arePausedWhileASlowCommandRuns() throws Exception {
+    int source = real(Program.REDIS_SERVER, false);
+    int replica = real(Program.REDIS_SERVER, false);
+    run(replica, "REPLICAOF 127.0.0.1 " + source);
+    soon().until(() -> direct(source, "INFO replication").contains("state=online"));
+    Path done = directory.resolve("done");
+    String script = "for i in $(seq 600); do [ -e \"$0\" ] && exit; sleep 0.1; done";
+    Running running =
+        follow(
+            deployment(source),
+            deployment(server().port()),
+            switching("sh", "-c", script, "" + done));
+    running.tool().finish();
+    soon().until(() -> direct(replica, "INFO commandstats").contains("cmdstat_client|pause"));
+    assertThat(running.result()).isNotDone();
+    Files.createFile(done);
+    running.finish();
+    run(replica, "REPLICAOF NO ONE");
+    assertPaused(replica);
   }
 
   @Test
