@@ -2,7 +2,6 @@ package io.hydrion.cli.backup;
 
 import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.protocol.RespReader.ReplyError;
-import io.hydrion.store.Partition;
 import java.io.IOException;
 import java.util.List;
 
@@ -28,7 +27,7 @@ final class KeyMerge {
   }
 
   void add(CommandRouter router, int database, RdbPayloads.Key key) throws IOException {
-    if (key.expireAt() != Partition.NEVER && key.expireAt() <= System.currentTimeMillis()) {
+    if (key.hasExpired(System.currentTimeMillis())) {
       expired++;
       return; // restoring an expired key with REPLACE would delete the live key
     }

@@ -3,6 +3,7 @@ package io.hydrion.cli.backup;
 import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.persistence.rdb.encoding.RdbString;
+import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Glob;
 import java.io.IOException;
@@ -11,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -79,6 +81,8 @@ public final class PartialRestore {
         destination.persist(router);
         destination.requireSamePrimaries(router);
       } finally {
+        reportEvictions(
+            destination, router); // sends the queued keys, which the counts must include
         progress.say(
             "Keys restored: %s%s. Expired since the backup: %s."
                 .formatted(
@@ -87,7 +91,6 @@ public final class PartialRestore {
                         ? ", of which %s have replaced a key".formatted(keys.replaced)
                         : ". Left as the target has them, without --replace: " + keys.kept,
                     keys.expired));
-        reportEvictions(destination, router);
       }
     }
     progress.say("Events, functions, search indexes, views and users are left as they were.");
@@ -142,12 +145,16 @@ public final class PartialRestore {
     return new Place(number, null);
   }
 
-  /** Creates a store under a number that the target chooses, and returns that. */
+  /** Creates a store and returns its number. Clients know the old one, so it gets that if free. */
   private int create(CommandRouter router, StoreDefinition store) throws IOException {
     List<String> words = new ArrayList<>(List.of("STORE.CREATE", store.name()));
     words.addAll(store.options().words());
     NodeClient node = router.primaries().getFirst();
-    node.call(words.toArray());
+    Object[] numbered =
+        Stream.concat(words.stream(), Stream.of("NUMBER", store.number())).toArray();
+    if (node.attempt(numbered) instanceof ReplyError) {
+      node.call(words.toArray());
+    }
     TargetStores.await(router, store);
     int number = Objects.requireNonNull(TargetStores.numbers(node).get(store.name()));
     progress.say("Created the store '%s' as database %s.".formatted(store.name(), number));

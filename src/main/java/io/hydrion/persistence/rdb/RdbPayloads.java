@@ -59,24 +59,48 @@ public final class RdbPayloads {
 
     /** Returns whether the key has an expiry, or has hash fields that expire. */
     public boolean mayExpire() {
-      return expireAt != Partition.NEVER
-          || (type() >= RdbType.HASH_METADATA_DRAFT && type() <= RdbType.HASH_LISTPACK_EX);
+      return expireAt != Partition.NEVER || hasExpiringFields();
+    }
+
+    private boolean hasExpiringFields() {
+      return type() >= RdbType.HASH_METADATA_DRAFT && type() <= RdbType.HASH_LISTPACK_EX;
+    }
+
+    /** Returns whether the key has expired, or is a hash whose fields all have. */
+    public boolean hasExpired(long nowMillis) {
+      if (expireAt <= nowMillis) {
+        return true;
+      } else if (!hasExpiringFields()) {
+        return false;
+      }
+      boolean[] hasLiveField = {false};
+      readValue(
+          new IgnoredValue() {
+            @Override
+            public void hashField(RdbString field, RdbString value, long fieldExpireAt) {
+              hasLiveField[0] |= fieldExpireAt > nowMillis;
+            }
+          });
+      return !hasLiveField[0];
     }
 
     /** Passes the key's value to the consumer if it has a module type. */
     public void readObject(Consumer<ModuleInput> to) {
       if (type() == RdbType.MODULE_2) {
-        int end = payload.size() - FOOT;
-        ValueSink sink =
+        readValue(
             new IgnoredValue() {
               @Override
               public void object(ModuleInput saved) {
                 to.accept(saved);
               }
-            };
-        new RdbReader(payload.array(), 0, end, Bytes.getShort(payload.array(), end), sink)
-            .readValue();
+            });
       }
+    }
+
+    private void readValue(ValueSink sink) {
+      int end = payload.size() - FOOT;
+      new RdbReader(payload.array(), 0, end, Bytes.getShort(payload.array(), end), sink)
+          .readValue();
     }
 
     /**

@@ -86,10 +86,11 @@ class PartialRestoreTest extends Deployments {
     Hydrion server = server();
     call(server, "MSET a old b old c old");
     inStore(server, "3", "SET a three");
+    call(server, "HSETEX groups PX 500 FIELDS 1 f old");
     call(server, "SET gone old PX 500");
     assertSucceeds(backup(server.port()));
     soon().until(() -> call(server, "EXISTS gone").equals("0"));
-    call(server, "MSET a new gone new");
+    call(server, "MSET a new gone new groups new");
     call(server, "DEL b");
     inStore(server, "3", "DEL a");
 
@@ -100,7 +101,7 @@ class PartialRestoreTest extends Deployments {
 
     assertSucceeds(restore(server.port(), "--match", "[ag]*", "--replace"));
     assertThat(output()).contains("restored: 2, of which 1 have replaced");
-    assertThat(call(server, "MGET a gone")).isEqualTo("[old, new]");
+    assertThat(call(server, "MGET a gone groups")).isEqualTo("[old, new, new]");
     assertThat(inStore(server, "3", "GET a")).isEqualTo("three");
 
     assertSucceeds(restore(1, "--check", "--db", "3"));
@@ -133,6 +134,11 @@ class PartialRestoreTest extends Deployments {
 
     assertSucceeds(restore(server.port(), "--store", "cold"));
     assertThat(inStore(server, "cold", "GETRANGE k1 -5 -1")).isEqualTo("cold1");
+
+    String stores = call(server, "STORE.LIST");
+    call(server, "STORE.DROP cold");
+    assertSucceeds(restore(server.port(), "--store", "cold"));
+    assertThat(call(server, "STORE.LIST")).as("the same numbers").isEqualTo(stores);
   }
 
   @ParameterizedTest
