@@ -1,6 +1,7 @@
 package io.hydrion.cluster;
 
 import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
 import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
 import io.hydrion.util.Bytes;
@@ -21,9 +22,15 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SettingsSurvey {
   /*
-   * The question has the arguments of CONFIG SET. An answer has the error, which is empty if there
-   * is none, and then pairs of a directive's name and a configured value.
+   * A question has an action and its arguments. An answer has the error, which is empty if there
+   * is none, and for CHECK then pairs of a directive's name and a configured value.
    */
+
+  /** Asks about the arguments of a CONFIG SET. */
+  static final String CHECK = "check";
+
+  /** Sets the directive whose name and value follow, or unsets it if there is no value. */
+  static final String CHANGE = "change";
 
   /** The survey of a change that needs none. */
   public static final SettingsSurvey NONE = new SettingsSurvey(Map.of(), false);
@@ -42,13 +49,25 @@ public final class SettingsSurvey {
   /** Asks all running nodes, and blocks until they have answered or timed out. */
   static SettingsSurvey take(
       Cluster cluster, Settings settings, LibraryCopies.Peers peers, List<String> pairs) {
-    byte[] question = Bytes.of(SharedSetting.join(pairs));
-    List<Node> nodes = List.copyOf(cluster.quorum().lastKnown().nodes());
+    Topology topology = cluster.quorum().lastKnown();
+    Map<Node, List<String>> answers = new LinkedHashMap<>();
+    Node self = topology.node(cluster.id());
+    if (self != null) {
+      answers.put(self, answer(settings, pairs));
+    }
+    answers.putAll(askOthers(cluster, peers, CHECK, pairs));
+    answers.values().removeIf(List::isEmpty);
+    return new SettingsSurvey(answers, answers.keySet().containsAll(topology.nodes()));
+  }
+
+  /** Asks the other running nodes, and blocks. The answer of a silent node is an empty list. */
+  static Map<Node, List<String>> askOthers(
+      Cluster cluster, LibraryCopies.Peers peers, String action, List<String> arguments) {
+    byte[] question =
+        Bytes.of(SharedSetting.join(Stream.concat(Stream.of(action), arguments.stream()).toList()));
     Map<Node, CompletableFuture<byte[]>> asked = new LinkedHashMap<>();
-    for (Node node : nodes) {
-      if (node.id().equals(cluster.id())) {
-        asked.put(node, CompletableFuture.completedFuture(answer(settings, question)));
-      } else if (!node.hasFailed()) {
+    for (Node node : cluster.quorum().lastKnown().nodes()) {
+      if (!node.id().equals(cluster.id()) && !node.hasFailed()) {
         asked.put(node, peers.ask(node.id(), question, WAIT_MILLIS));
       }
     }
@@ -56,17 +75,13 @@ public final class SettingsSurvey {
     asked.forEach(
         (node, reply) -> {
           byte[] bytes = reply.exceptionally(failure -> Bytes.EMPTY).join();
-          List<String> words = SharedSetting.split(Bytes.string(bytes));
-          if (!words.isEmpty()) {
-            answers.put(node, words);
-          }
+          answers.put(node, SharedSetting.split(Bytes.string(bytes)));
         });
-    return new SettingsSurvey(answers, answers.size() == nodes.size());
+    return answers;
   }
 
-  /** Returns this node's answer to a question. Does not block. */
-  public static byte[] answer(Settings settings, byte[] question) {
-    List<String> pairs = SharedSetting.split(Bytes.string(question));
+  /** Returns this node's answer to {@link #CHECK}. Does not block. */
+  static List<String> answer(Settings settings, List<String> pairs) {
     List<String> words = new ArrayList<>();
     words.add(Objects.requireNonNullElse(settings.refusal(pairs, false), ""));
     for (int i = 0; i < pairs.size(); i += 2) {
@@ -77,7 +92,7 @@ public final class SettingsSurvey {
             .forEach(value -> words.addAll(List.of(directive.name(), value)));
       }
     }
-    return Bytes.of(SharedSetting.join(words));
+    return words;
   }
 
   /** The error reply if a node cannot apply the settings; otherwise null. */

@@ -5,6 +5,7 @@ import static io.hydrion.config.Directives.IP_DENY;
 import static io.hydrion.config.Directives.NOTIFY_KEYSPACE_EVENTS;
 import static io.hydrion.config.Directives.REQUIREPASS;
 import static java.util.Objects.requireNonNull;
+import static java.util.Objects.requireNonNullElse;
 
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
@@ -17,11 +18,14 @@ import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.ShardBusyException;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
@@ -47,7 +51,7 @@ public final class SharedSettings {
 
   private static final List<Directive<?>> COMPARED =
       Directive.all().stream()
-          .filter(each -> isSetting(each) || each.scope() == Scope.UNIFORM)
+          .filter(each -> !each.sensitive() && each.scope() != Scope.NODE)
           .toList();
 
   private static final long TIDY_MILLIS = 2000;
@@ -110,7 +114,7 @@ public final class SharedSettings {
   /** Whether a client's change of a directive is meant for all nodes. */
   public boolean isForAll(Directive<?> directive, Session author) {
     return isAlwaysShared(directive)
-        || (isSetting(directive)
+        || ((isSetting(directive) || directive.scope() == Scope.SHARED_UNTIL_RESTART)
             && !author.cluster().isDirect()
             && cluster.quorum().lastKnown().node(cluster.id()) != null);
   }
@@ -170,6 +174,8 @@ public final class SharedSettings {
     for (Directive<?> each : directives) {
       if (each == REQUIREPASS) {
         entries.putAll(users.passwordEntry());
+      } else if (!isSetting(each)) {
+        continue;
       } else if (hasOldNodes()) {
         entries.put(each.name(), settings.chosenText(each));
       } else {
@@ -182,12 +188,72 @@ public final class SharedSettings {
     return entries;
   }
 
-  /** Sends {@link #entries} to all nodes. Blocks, and returns the error reply or null. */
-  public @Nullable String publish(Map<String, String> entries) {
-    String error = users.share(entries, Map.of());
+  /**
+   * Sends {@link #entries} to all nodes, and the directives that have no entries to the running
+   * ones. Blocks, and returns the error reply or null.
+   */
+  public @Nullable String publish(
+      Map<String, String> entries, List<Directive<?>> directives, boolean isUnset) {
+    String error = entries.isEmpty() ? null : users.share(entries, Map.of());
+    for (Directive<?> each : directives) {
+      if (error == null && each.scope() == Scope.SHARED_UNTIL_RESTART) {
+        error = changeOthers(each, isUnset);
+      }
+    }
     return error == null
         ? null
         : error + "; repeat the command, or the new value may hold on this node only";
+  }
+
+  private @Nullable String changeOthers(Directive<?> directive, boolean isUnset) {
+    List<String> words =
+        isUnset
+            ? List.of(directive.name())
+            : List.of(directive.name(), settings.chosenText(directive));
+    var answers =
+        SettingsSurvey.askOthers(cluster, requireNonNull(peers), SettingsSurvey.CHANGE, words);
+    for (Map.Entry<Node, List<String>> each : answers.entrySet()) {
+      String error = each.getValue().isEmpty() ? "ERR No answer" : each.getValue().getFirst();
+      if (!error.isEmpty()) {
+        return Printable.line(error + " (on " + each.getKey().info().address() + ")");
+      }
+    }
+    return null;
+  }
+
+  /** Answers another node's question; see {@link SettingsSurvey}. Does not block. */
+  public CompletableFuture<byte[]> answer(byte[] question) {
+    List<String> words = SharedSetting.split(Bytes.string(question));
+    List<String> arguments = words.subList(1, words.size());
+    CompletableFuture<List<String>> answer =
+        words.getFirst().equals(SettingsSurvey.CHANGE)
+            ? CompletableFuture.supplyAsync(
+                () -> {
+                  List<String> error = new ArrayList<>();
+                  betweenCommands(() -> error.add(requireNonNullElse(change(arguments), "")));
+                  return error;
+                },
+                Thread::startVirtualThread)
+            : CompletableFuture.completedFuture(SettingsSurvey.answer(settings, arguments));
+    return answer.thenApply(all -> Bytes.of(SharedSetting.join(all)));
+  }
+
+  /** Runs {@link SettingsSurvey#CHANGE}, and returns the error or null. */
+  private @Nullable String change(List<String> arguments) {
+    Directive<?> directive = Directive.find(arguments.getFirst());
+    if (directive == null || directive.scope() != Scope.SHARED_UNTIL_RESTART) {
+      return "ERR Another node cannot change " + arguments.getFirst();
+    }
+    boolean isUnset = arguments.size() == 1;
+    String value = isUnset ? settings.textBeforeSet(directive) : arguments.get(1);
+    String error = settings.set(directive.name(), value);
+    if (error == null) {
+      if (isUnset) {
+        settings.forgetSet(directive);
+      }
+      context.audit().changed("config-changed", directive.name());
+    }
+    return error;
   }
 
   // ---- applying entries
@@ -261,7 +327,9 @@ public final class SharedSettings {
             failures.put(directive, error.substring(error.indexOf(" - ") + " - ".length()));
             LOG.error("Cannot apply the shared {}: {}", directive, failures.get(directive));
             return;
-          } else if (!adopted.containsKey(directive)) {
+          }
+          // An entry of cluster version 1 is spelled as the client sent it.
+          if (adopted.replace(directive, settings.chosenText(directive)) == null) {
             settings.forgetSet(directive);
           }
           context.audit().changed("config-changed", directive.name());

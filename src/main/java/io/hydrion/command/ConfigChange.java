@@ -112,9 +112,9 @@ public final class ConfigChange {
     if (directives.contains(IP_ALLOW) || directives.contains(IP_DENY)) {
       closeDenied.accept(request.session());
     }
-    if (cluster != null && !entries.isEmpty()) {
+    if (cluster != null && !forAll.isEmpty()) {
       SharedSettings shared = cluster.sharedSettings();
-      Offload.replyOk(request, out, () -> shared.publish(entries));
+      Offload.replyOk(request, out, () -> shared.publish(entries, forAll, isUnset));
     } else if (cluster != null
         && !wasAnnouncing
         && cluster.membership().isAnnouncing()

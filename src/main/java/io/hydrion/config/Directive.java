@@ -39,6 +39,8 @@ public final class Directive<T> {
     NODE,
     /** The value is set on each node, but should be the same on all of them. */
     UNIFORM,
+    /** As {@link #SHARED}, but a node that starts later has its own configuration again. */
+    SHARED_UNTIL_RESTART,
     /** CONFIG SET changes all nodes, unless it is sent to a node's own port. */
     SHARED,
     /** As {@link #SHARED}; with a {@code cluster-secret}, also on a node's own port. */
@@ -126,6 +128,11 @@ public final class Directive<T> {
 
   Directive<T> uniform() {
     scope = Scope.UNIFORM;
+    return this;
+  }
+
+  Directive<T> sharedUntilRestart() {
+    scope = Scope.SHARED_UNTIL_RESTART;
     return this;
   }
 

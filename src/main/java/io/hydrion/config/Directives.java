@@ -483,9 +483,9 @@ public final class Directives {
   public static final Directive<List<SavePoint>> SAVE =
       row("save", new ListKinds.Save(), "3600 1 300 100 60 10000", ListKinds.Save::savePoints);
 
-  /** Not shared, because a node must load the files that it has written, whatever it has missed. */
+  /** It decides which files a start loads, so a node must not adopt a change that it has missed. */
   public static final Directive<Boolean> APPENDONLY =
-      bool("appendonly", "no").notWhileLoading().uniform();
+      bool("appendonly", "no").notWhileLoading().sharedUntilRestart();
 
   public static final Directive<String> DBFILENAME =
       text("dbfilename", "dump.rdb", Checks::dbfilename).guarded().writtenFile();

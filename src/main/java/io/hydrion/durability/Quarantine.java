@@ -114,7 +114,7 @@ public final class Quarantine {
     Failure last = recentFailure();
     return last == null
         ? null
-        : "has data that no other node may have, and cannot quarantine it (%s). Free space in its directory, or discard the data with CONFIG SET cluster-quarantine-seconds 0."
+        : "has data that no other node may have, and cannot quarantine it (%s). Free space in its directory, or discard the data with CONFIG SET cluster-quarantine-seconds 0 on its own port."
             .formatted(last.reason);
   }
 

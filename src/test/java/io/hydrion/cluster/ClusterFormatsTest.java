@@ -47,6 +47,7 @@ class ClusterFormatsTest {
   private static final List<String> CLASSES_WITH_NAMES =
       List.of(
           "FanOut",
+          "SettingsSurvey",
           "SharedSetting",
           "SharedState",
           "agent.VersionGuard",

@@ -116,6 +116,20 @@ class SharedSettingsTest extends TwoNodes {
   }
 
   @Test
+  void appendonly_changesTheRunningNodes_butNotOneThatStartsLater() throws IOException {
+    assertThat(call(first, "CONFIG SET appendonly yes")).isEqualTo("OK");
+    assertThat(call(second, "INFO persistence")).contains("aof_enabled:1");
+    assertThat(call(first, "CLUSTER PROBLEMS")).isEmpty();
+
+    assertThat(get(join(), "appendonly")).isEqualTo("no");
+    assertThat(call(first, "CLUSTER PROBLEMS")).contains(" in appendonly.");
+
+    assertThat(call(second, "CONFIG UNSET appendonly")).isEqualTo("OK");
+    assertThat(call(first, "INFO persistence")).contains("aof_enabled:0");
+    assertThat(call(first, "CLUSTER PROBLEMS")).isEmpty();
+  }
+
+  @Test
   void transaction_changesAllNodesToo() {
     try (Jedis client = connect(first)) {
       call(client, "MULTI");
@@ -143,7 +157,8 @@ class SharedSettingsTest extends TwoNodes {
     assertThat(authority.topology().shared()).containsEntry("cluster-replicas", "2");
     assertThat(get(first, "hz")).isEqualTo("10");
 
-    share(Map.of("version", "2"));
+    share(Map.of("version", "2", "notify-keyspace-events", "KEA"));
+    assertThat(call(second, "CONFIG SOURCES notify-keyspace-events")).contains("cluster");
     Hydrion third = join(Map.of("cluster-replicas", "3"));
     assertThat(get(third, "cluster-replicas")).isEqualTo("2");
     call(first, "CONFIG UNSET cluster-replicas");
@@ -174,12 +189,13 @@ class SharedSettingsTest extends TwoNodes {
   void group_keepsASettingAfterAFailover() throws IOException {
     try (TestGroup group = new TestGroup(directory)) {
       try (Jedis client = new Jedis("127.0.0.1", group.proxyPort)) {
-        call(client, "CONFIG SET maxmemory 100mb maxmemory-policy allkeys-lru");
+        call(client, "CONFIG SET maxmemory 100mb maxmemory-policy allkeys-lru appendonly yes");
       }
       group.failOver();
       try (Jedis client = new Jedis("127.0.0.1", group.proxyPort)) {
         assertThat(call(client, "CONFIG GET maxmemory maxmemory-policy"))
             .contains("104857600", "allkeys-lru");
+        assertThat(call(client, "INFO persistence")).contains("aof_enabled:1");
       }
       callDirect(group.witness, "CONFIG SET maxmemory 10mb");
       assertThat(callDirect(group.second, "CLUSTER PROBLEMS")).isEmpty();

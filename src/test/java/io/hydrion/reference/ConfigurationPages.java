@@ -119,6 +119,7 @@ final class ConfigurationPages {
               ? ""
               : " · Per node";
       case UNIFORM -> " · Same on each node";
+      case SHARED_UNTIL_RESTART -> " · Shared until a restart";
       case SHARED -> " · Shared";
       case ALWAYS_SHARED -> " · Always shared";
     };

@@ -11,7 +11,6 @@ import static io.hydrion.config.Directives.SHUTDOWN_TIMEOUT;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.NodeProblems;
-import io.hydrion.cluster.SettingsSurvey;
 import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.controller.Placement;
 import io.hydrion.cluster.migration.MigrationMessage.Kind;
@@ -427,9 +426,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
         case PROBE -> switchover.probe();
         case STREAM -> server.streams().answer(message.body());
         case LIBRARIES -> cluster.libraries().copies().answer(message.body());
-        case SETTINGS ->
-            CompletableFuture.completedFuture(
-                SettingsSurvey.answer(server.context().settings(), message.body()));
+        case SETTINGS -> cluster.sharedSettings().answer(message.body());
         case LEARN -> cluster.learn(message.from()).thenApply(done -> Bytes.EMPTY);
         case STORES -> cluster.learn(message.from()).thenCompose(done -> storesRevision());
         case RUNNING -> {

@@ -18,7 +18,8 @@ function stopButton(label, question, command) {
 
 function changeSetting({name, value}) {
   ask({
-    title: `Change ${name}`, text: 'The change applies immediately. CONFIG REWRITE makes it survive a restart.', confirm: 'Change',
+    title: `Change ${name}`, confirm: 'Change',
+    text: 'The change applies immediately. A group or cluster keeps a shared setting on all nodes; any other needs CONFIG REWRITE to survive a restart.',
     fields: [{label: 'Value', value, isOptional: true}], action: value => call(['CONFIG', 'SET', name, value]),
   });
 }
