@@ -282,12 +282,8 @@ public final class RequestMemory {
    * @return false if that has freed no memory
    */
   public boolean reclaim(long bytes) {
-
-    return worker
-        .context()
-        .reclaim()
-        .get()
-        .reclaimNested(request, Math.max(bytes, leastReclaimed()));
+    long step = Math.max(bytes, leastReclaimed());
+    return worker.context().reclaim().get().reclaimNested(request, step);
   }
 
   /**

@@ -13,6 +13,8 @@ public final class Casts {
   /** How a cast handles a value that the target type cannot represent. */
   public enum OnError {
     FAIL,
+    /** Fails, except that a number that is too small for a float becomes 0. */
+    FAIL_UNLESS_UNDERFLOW,
     NULL
   }
 
@@ -91,7 +93,7 @@ public final class Casts {
           }
           continue;
         } catch (TableException e) {
-          if (onError == OnError.FAIL) {
+          if (onError != OnError.NULL) {
             throw e;
           }
           nulls[i] = true;

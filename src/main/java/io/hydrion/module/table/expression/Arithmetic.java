@@ -18,15 +18,22 @@ public final class Arithmetic extends Evaluator {
   private final Function function;
   private final Evaluator left;
   private final Evaluator right;
+  private final boolean checksUnderflow;
 
   /** The bit width below which a result is guaranteed to fit the result type. */
   private final int bits;
 
-  Arithmetic(Function function, Type type, Evaluator left, Evaluator right) {
+  Arithmetic(
+      Function function, Type type, Evaluator left, Evaluator right, boolean checksUnderflow) {
     super(type);
     this.function = function;
     this.left = left;
     this.right = right;
+    this.checksUnderflow =
+        checksUnderflow
+            && (function == Function.MULTIPLY
+                || function == Function.DIVIDE
+                || function == Function.CHECKED_DIVIDE);
     bits = 63 - Long.numberOfLeadingZeros(type.max());
   }
 
@@ -86,12 +93,8 @@ public final class Arithmetic extends Evaluator {
 
   private void checkRange(
       double[] a, double[] b, boolean @Nullable [] nulls, int n, double[] results) {
-    boolean mayUnderflow =
-        function == Function.MULTIPLY
-            || function == Function.DIVIDE
-            || function == Function.CHECKED_DIVIDE;
     for (int i = 0; i < n; i++) {
-      if ((Double.isInfinite(results[i]) || (mayUnderflow && results[i] == 0))
+      if ((Double.isInfinite(results[i]) || (checksUnderflow && results[i] == 0))
           && (nulls == null || !nulls[i])) {
         Doubles.checkedProduct(results[i], a[i], b[i]);
       }

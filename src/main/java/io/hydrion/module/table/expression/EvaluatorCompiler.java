@@ -40,7 +40,9 @@ final class EvaluatorCompiler {
       case In in -> InList.of(in);
       case Case choice -> new Choice(choice);
       case Cast cast -> new Conversion(compile(cast.value()), cast.type(), Casts.OnError.FAIL);
-      case Call call -> call(call);
+      case Call call when call.function() == Function.OR_ZERO ->
+          orZero(call.arguments().getFirst());
+      case Call call -> call(call, true);
       case Expression.RowCall call ->
           call.function()
               .evaluator(call.arguments().stream().map(EvaluatorCompiler::compile).toList());
@@ -65,16 +67,27 @@ final class EvaluatorCompiler {
     return new TextComparison(compare);
   }
 
-  private static Evaluator call(Call call) {
+  private static Evaluator orZero(Expression value) {
+    return switch (value) {
+      case Cast cast ->
+          new Conversion(compile(cast.value()), cast.type(), Casts.OnError.FAIL_UNLESS_UNDERFLOW);
+      case Call call -> call(call, false);
+      default -> compile(value);
+    };
+  }
+
+  private static Evaluator call(Call call, boolean checksUnderflow) {
     if (call.type().isNumeric() && call.function() != Function.TRY_CAST) {
       return new NumericCall(call);
     }
     List<Evaluator> arguments = call.arguments().stream().map(EvaluatorCompiler::compile).toList();
     return switch (call.function()) {
       case ADD, SUBTRACT, MULTIPLY, DIVIDE, CHECKED_DIVIDE, QUOTIENT, MODULO ->
-          new Arithmetic(call.function(), call.type(), arguments.get(0), arguments.get(1));
+          new Arithmetic(
+              call.function(), call.type(), arguments.get(0), arguments.get(1), checksUnderflow);
       case NEGATE, ABS, SIGN, FLOOR, CEIL, ROUND, ROUND_EVEN, SQRT, EXP, LN, LOG10, LOG, POWER ->
-          new MathCall(call.function(), call.type(), arguments);
+          new MathCall(call.function(), call.type(), arguments, checksUnderflow);
+      case OR_ZERO -> arguments.getFirst();
       case TRUNC, WITH_SCALE ->
           throw new IllegalArgumentException(call.function() + " needs a NUMERIC");
       case LOWER,

@@ -420,6 +420,7 @@ public final class Expressions {
               Type.TEXT);
       case REGEXP_REPLACE ->
           regex(function, Type.TEXT, a, Type.TEXT, Type.TEXT, Type.TEXT, Type.TEXT);
+      case OR_ZERO -> call(function, a.getFirst().type(), a);
       case TRY_CAST -> throw TableException.invalid("%s is a function of SQL", function);
       case SINGLE_ROW -> call(function, Type.BOOL, typed(function, a, Type.I64));
       case STRPOS -> call(function, Type.I64, texts(function, a, 2));

@@ -93,6 +93,11 @@ public enum Function {
   REGEXP_REPLACE,
   /** Casts the argument to the call's result type, giving NULL instead of an error. */
   TRY_CAST,
+  /**
+   * Returns a float, and lets the operation or cast that computes it underflow to 0, for views of
+   * earlier SQL dialects.
+   */
+  OR_ZERO,
   /** Tests whether a scalar subquery's count of rows is 1. A larger count is an error. */
   SINGLE_ROW,
   /** The 1-based position of the second string in the first, or 0. */

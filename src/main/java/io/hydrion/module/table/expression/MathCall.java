@@ -15,11 +15,13 @@ import java.util.List;
 final class MathCall extends Evaluator {
   private final Function function;
   private final List<Evaluator> arguments;
+  private final boolean checksUnderflow;
 
-  MathCall(Function function, Type type, List<Evaluator> arguments) {
+  MathCall(Function function, Type type, List<Evaluator> arguments, boolean checksUnderflow) {
     super(type);
     this.function = function;
     this.arguments = arguments;
+    this.checksUnderflow = checksUnderflow;
   }
 
   @Override
@@ -36,7 +38,7 @@ final class MathCall extends Evaluator {
                 ? 0
                 : function == Function.ROUND
                     ? round(a.doubles()[i], (int) b.longs()[i])
-                    : compute(function, a.doubles()[i], b.doubles()[i]);
+                    : compute(function, a.doubles()[i], b.doubles()[i], checksUnderflow);
       }
       return Vector.ofDoubles(type(), n, to, nulls);
     }
@@ -49,6 +51,11 @@ final class MathCall extends Evaluator {
   }
 
   static double compute(Function function, double value, double second) {
+    return compute(function, value, second, true);
+  }
+
+  private static double compute(
+      Function function, double value, double second, boolean checksUnderflow) {
     double result =
         switch (function) {
           case NEGATE -> -value;
@@ -67,7 +74,7 @@ final class MathCall extends Evaluator {
                   compute(Function.LOG10, second, 0), compute(Function.LOG10, value, 0));
           default -> power(value, second);
         };
-    return function == Function.EXP || function == Function.POWER
+    return checksUnderflow && (function == Function.EXP || function == Function.POWER)
         ? Doubles.checkedProduct(result, value, second)
         : Doubles.checked(result, value, second);
   }

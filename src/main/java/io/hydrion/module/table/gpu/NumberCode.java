@@ -248,6 +248,14 @@ final class NumberCode {
   private @Nullable KernelValue ofDoubles(
       Function function, Expression first, Expression last, RowScope scope)
       throws UnsupportedException {
+    if (function == Function.OR_ZERO) {
+      // The kernel still reports an underflow, which leaves the query to the CPU.
+      return switch (first) {
+        case Call call -> call(call, scope);
+        case Cast cast -> cast(cast, scope);
+        default -> scope.value(first);
+      };
+    }
     if (function == Function.SQRT) {
       return squareRoot(scope.value(first));
     }

@@ -56,7 +56,9 @@ public final class FirstDialect {
   public static Plan plan(
       String query, List<Field> saved, BiFunction<String, Parameters, Plan> planner) {
     Plan rows =
-        planner.apply(FirstDialectText.respell(query), Parameters.in(FirstDialectCalls::translate));
+        planner.apply(
+            FirstDialectText.respell(query),
+            Parameters.in(Underflows.allowedIn(FirstDialectCalls::translate)));
     if (rows.fields().size() != saved.size()) {
       throw SqlState.INVALID_OBJECT_DEFINITION.error(
           "the query no longer has %d columns; use CREATE OR REPLACE VIEW", saved.size());

@@ -48,7 +48,8 @@ public final class SecondDialect {
       List<Field> saved,
       Parameters reader,
       BiFunction<String, Parameters, Plan> planner) {
-    Plan rows = planner.apply(query, reader.forView(SecondDialect::translate));
+    Plan rows =
+        planner.apply(query, reader.forView(Underflows.allowedIn(SecondDialect::translate)));
     List<Expression> values = new ArrayList<>();
     for (Field field : rows.fields()) {
       Type type =

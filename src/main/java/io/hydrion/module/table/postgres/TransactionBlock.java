@@ -145,8 +145,8 @@ final class TransactionBlock {
       needsSync |= reply != null;
       return reply;
     } else if (isView && changes.isSharded()) {
-      throw TransactionTicket
-          .noViews(); // the statement may have no key that leads to the transaction
+      // The statement may have no key that leads to the transaction.
+      throw TransactionTicket.noViews();
     }
     changes.use(keys, needsSnapshot);
     Object reply = command.get();

@@ -59,6 +59,18 @@ final class StoredTables implements Workspace {
     checkFormat(schema, clusterVersion.getAsInt());
   }
 
+  /** Refuses a new view while a node may not know its dialect or the types of its columns. */
+  void checkViewFormat() {
+    checkViewFormat(clusterVersion.getAsInt());
+  }
+
+  static void checkViewFormat(int clusterVersion) {
+    if (clusterVersion < CLUSTER_VERSION_OF_FORMAT_2) {
+      throw SqlState.FEATURE_NOT_SUPPORTED.error(
+          "a view can be created once all nodes are upgraded");
+    }
+  }
+
   static void checkFormat(Schema schema, int clusterVersion) {
     if (clusterVersion < CLUSTER_VERSION_OF_FORMAT_2 && TableLog.versionOf(schema) > 1) {
       throw SqlState.FEATURE_NOT_SUPPORTED.error(

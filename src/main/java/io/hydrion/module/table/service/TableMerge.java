@@ -1,6 +1,7 @@
 package io.hydrion.module.table.service;
 
 import io.hydrion.execution.Request;
+import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.TableException;
@@ -60,7 +61,7 @@ final class TableMerge {
                     c.type(),
                     c.nullable(),
                     c.hasDictionary(),
-                    c.maxLength(),
+                    c.maxLength() == Column.ANY_LENGTH ? 0 : c.maxLength(),
                     c.isTrimmed()))
         .toList();
   }

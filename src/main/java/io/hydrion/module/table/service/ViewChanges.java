@@ -74,6 +74,7 @@ record ViewChanges(TableService tables) {
   }
 
   private void create(Request request, int keys, ViewChange.Create create, TableStages options) {
+    tables.stored.checkViewFormat();
     Query query = options.newQuery(tables);
     String name = create.name();
     Workspace workspace = options.workspace(tables);

@@ -188,7 +188,8 @@ final class TimeFunctions {
         && (cast.type().isFloat() || cast.type().isNumeric())) {
       return isWhole(cast.value());
     }
-    if (number instanceof Expression.Call call && call.function() == Function.MULTIPLY) {
+    if (number instanceof Expression.Call call
+        && (call.function() == Function.MULTIPLY || call.function() == Function.OR_ZERO)) {
       return call.arguments().stream().allMatch(TimeFunctions::isWhole);
     }
     return number.type().isInteger()

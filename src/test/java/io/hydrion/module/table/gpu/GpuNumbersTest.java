@@ -1,5 +1,7 @@
 package io.hydrion.module.table.gpu;
 
+import static io.hydrion.module.table.expression.Function.MULTIPLY;
+import static io.hydrion.module.table.expression.Function.OR_ZERO;
 import static io.hydrion.module.table.gpu.NumberPlans.sql;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -10,12 +12,15 @@ import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.gpu.GpuEngine.Choice;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.sql.Duck;
 import io.hydrion.testing.TestSeed;
 import java.util.List;
 import java.util.Random;
+import java.util.function.Function;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -143,6 +148,20 @@ class GpuNumbersTest extends GpuFixture {
     assertThatThrownBy(() -> onGpu(sql(text, extremes()))).hasMessageEndingWith("out of range");
     assertThatThrownBy(() -> onCpu(sql(text, extremes()))).hasMessageContaining("too close to 0");
     assertSameOrder(sql(text + " AND id % 9 < 8 AND id < 72", extremes()));
+  }
+
+  @Test
+  void productOfAnEarlierDialect_runsOnTheGpuUnlessItUnderflows() {
+    Function<String, Plan> square =
+        rows -> {
+          Plan d = sql("SELECT d FROM t WHERE " + rows, extremes());
+          Expression product = Expressions.call(MULTIPLY, d.column(0), d.column(0));
+          return new Plan.Project(d, List.of(Expressions.call(OR_ZERO, product)), List.of("y"));
+        };
+    assertSameOrder(square.apply("id % 9 NOT IN (3, 8)"));
+    Plan tiny = square.apply("id % 9 = 8");
+    assertThatThrownBy(() -> onGpu(tiny)).hasMessageEndingWith("out of range");
+    assertThat(onCpu(tiny).rows()).isPositive();
   }
 
   /** Beyond 2^53, converting the digits and then dividing them would round twice. */

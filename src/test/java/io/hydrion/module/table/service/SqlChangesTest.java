@@ -113,12 +113,26 @@ class SqlChangesTest extends StoreServers {
   }
 
   @Test
+  void merge_takesAVarcharWithoutALengthForAText() {
+    sql("u", "CREATE TABLE u (s TEXT)"); // as earlier builds stored a VARCHAR
+    sql("v", "CREATE TABLE v (s VARCHAR)");
+    sql("v", "INSERT INTO v VALUES ('x')");
+    assertThat(CommandTest.run(client, "TABLE.MERGE", "u", "v")).isEqualTo(1L);
+  }
+
+  @Test
   void newerTableFormat_needsClusterVersion2() {
     Schema.Builder plain = Schema.builder().column("n", Type.I64);
     StoredTables.checkFormat(plain.build(), 1);
     Schema keyed = plain.addKey("k", true, List.of("n")).build();
     StoredTables.checkFormat(keyed, 2);
     assertThatThrownBy(() -> StoredTables.checkFormat(keyed, 1)).hasMessageContaining("upgraded");
+  }
+
+  @Test
+  void newView_needsClusterVersion2() {
+    StoredTables.checkViewFormat(2);
+    assertThatThrownBy(() -> StoredTables.checkViewFormat(1)).hasMessageContaining("upgraded");
   }
 
   @Test

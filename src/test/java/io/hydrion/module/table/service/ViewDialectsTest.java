@@ -104,6 +104,27 @@ class ViewDialectsTest extends StoreServers {
   }
 
   @Test
+  void viewsOfEarlierDialects_letFloatsUnderflow() {
+    String tiny = "(x / '1e215'::FLOAT8)";
+    for (String value :
+        List.of(
+            "EXP(-x)",
+            "POWER(0.5, x)",
+            tiny + " * " + tiny + " * 2",
+            tiny + " / '1e200'::FLOAT8",
+            tiny + "::REAL::FLOAT8",
+            "(id || 'e-400')::FLOAT8")) {
+      String query = "SELECT " + value + " AS y FROM t WHERE id = 3";
+      assertThat(sql(query)).as(value).contains("too close to 0");
+      storeUnversioned("v", query, "y", "F64");
+      for (int dialect = 1; dialect <= 2; dialect++) {
+        script(client, "TABLE.DIALECT SET " + dialect + " v");
+        assertThat(sql("SELECT y = 0 FROM v")).as(value).isEqualTo("[[1]]");
+      }
+    }
+  }
+
+  @Test
   void viewOfTheSecondDialect_keepsItsColumnsAndItsIntegers() {
     storeUnversioned(
         "v",
