@@ -13,6 +13,8 @@ public final class Casts {
   /** How a cast handles a value that the target type cannot represent. */
   public enum OnError {
     FAIL,
+    /** Fails, except that a number that is too small for a float becomes 0. */
+    FAIL_UNLESS_UNDERFLOW,
     NULL
   }
 
@@ -85,9 +87,13 @@ public final class Casts {
       if (!nulls[i]) {
         try {
           convert(from, i, to, longs, doubles, strings);
+          // Stored rows of a retyped column keep the 0 that they have always got.
+          if (doubles != null && doubles[i] == 0 && onError == OnError.FAIL) {
+            checkZero(from, i, to);
+          }
           continue;
         } catch (TableException e) {
-          if (onError == OnError.FAIL) {
+          if (onError != OnError.NULL) {
             throw e;
           }
           nulls[i] = true;
@@ -101,6 +107,15 @@ public final class Casts {
     return doubles != null
         ? Vector.ofDoubles(to, n, doubles, nulls)
         : Vector.ofStrings(to, n, Objects.requireNonNull(strings).view().pool(), null, nulls);
+  }
+
+  /** Fails if a value that has become a float's 0 was not zero. */
+  private static void checkZero(Vector from, int row, Type to) {
+    if (from.type().isFloat()
+        ? from.doubles()[row] != 0
+        : from.type().storage() == Type.Storage.BYTES) {
+      Doubles.checkZero(ValueText.format(from, row), to);
+    }
   }
 
   /** Returns whether a cast leaves the stored values unchanged, so that it needs no conversion. */

@@ -18,15 +18,22 @@ public final class Arithmetic extends Evaluator {
   private final Function function;
   private final Evaluator left;
   private final Evaluator right;
+  private final boolean checksUnderflow;
 
   /** The bit width below which a result is guaranteed to fit the result type. */
   private final int bits;
 
-  Arithmetic(Function function, Type type, Evaluator left, Evaluator right) {
+  Arithmetic(
+      Function function, Type type, Evaluator left, Evaluator right, boolean checksUnderflow) {
     super(type);
     this.function = function;
     this.left = left;
     this.right = right;
+    this.checksUnderflow =
+        checksUnderflow
+            && (function == Function.MULTIPLY
+                || function == Function.DIVIDE
+                || function == Function.CHECKED_DIVIDE);
     bits = 63 - Long.numberOfLeadingZeros(type.max());
   }
 
@@ -39,7 +46,7 @@ public final class Arithmetic extends Evaluator {
     if (type().isFloat()) {
       double[] to = batch.scratch().doubles();
       compute(a.doubles(), b.doubles(), nulls, n, to);
-      checkOverflow(a.doubles(), b.doubles(), nulls, n, to);
+      checkRange(a.doubles(), b.doubles(), nulls, n, to);
       return Vector.ofDoubles(type(), n, to, nulls);
     }
     long[] to = batch.scratch().longs();
@@ -84,11 +91,12 @@ public final class Arithmetic extends Evaluator {
     }
   }
 
-  private static void checkOverflow(
+  private void checkRange(
       double[] a, double[] b, boolean @Nullable [] nulls, int n, double[] results) {
     for (int i = 0; i < n; i++) {
-      if (Double.isInfinite(results[i]) && (nulls == null || !nulls[i])) {
-        Doubles.checked(results[i], a[i], b[i]);
+      if ((Double.isInfinite(results[i]) || (checksUnderflow && results[i] == 0))
+          && (nulls == null || !nulls[i])) {
+        Doubles.checkedProduct(results[i], a[i], b[i]);
       }
     }
   }

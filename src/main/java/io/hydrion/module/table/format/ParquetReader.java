@@ -34,8 +34,8 @@ import org.jspecify.annotations.Nullable;
  * Reads Apache Parquet files. The Hardwood library parses the metadata; every length is validated
  * before that library allocates memory for it.
  *
- * <p>Hardwood's own file reader starts threads and allocates whatever a footer announces, and
- * parquet-java needs Hadoop.
+ * <p>That takes Hardwood's internal classes. Its public reader starts threads, allocates whatever a
+ * footer announces, and hides pages and dictionaries. parquet-java needs Hadoop.
  */
 final class ParquetReader extends TableFile {
   static final String MAGIC = "PAR1";
@@ -270,6 +270,7 @@ final class ParquetReader extends TableFile {
       for (ParquetChunk chunk : chunks) {
         TableException.checkFormat(
             !guarded(chunk::hasNext), "a Parquet column does not match its row group");
+        chunk.close();
       }
     }
   }

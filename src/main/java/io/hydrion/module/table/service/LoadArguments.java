@@ -1,5 +1,7 @@
 package io.hydrion.module.table.service;
 
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+
 import io.hydrion.execution.Request;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.Type;
@@ -26,13 +28,20 @@ import org.jspecify.annotations.Nullable;
  * @param ticket the index of the ticket of a COPY's SQL transaction, or 0
  */
 record LoadArguments(
-    int data, boolean replaces, boolean mustExist, LoadOptions options, int ticket) {
+    int data,
+    boolean replaces,
+    boolean mustExist,
+    boolean mustBeNew,
+    LoadOptions options,
+    int ticket) {
   private static final int VALUE_LENGTH_MAX = 4 * Schema.NAME_MAX;
 
   static LoadArguments parse(Request request) {
     int data = 0;
     boolean replaces = false;
     boolean mustExist = false;
+    boolean mustBeNew = false;
+    boolean isTool = false;
     int ticket = 0;
     LoadOptions.Format format = null;
     String delimiter = null;
@@ -52,9 +61,13 @@ record LoadArguments(
       if (request.is(word, "append") || request.is(word, "replace")) {
         given.add("append/replace");
         replaces = request.is(word, "replace");
-      } else if (request.is(word, "xx")) {
-        given.add("xx");
-        mustExist = true;
+      } else if (request.is(word, "nx") || request.is(word, "xx")) {
+        given.add("nx/xx");
+        mustExist = request.is(word, "xx");
+        mustBeNew = !mustExist;
+      } else if (request.is(word, "tool")) {
+        given.add("tool");
+        isTool = true;
       } else if (request.is(word, "transaction")) {
         given.add("transaction");
         ticket = at++;
@@ -101,9 +114,16 @@ record LoadArguments(
     if (data == 0) {
       throw new CommandError(Errors.SYNTAX);
     }
-    // These are the options of COPY. It cannot say STRICT, since it may be forwarded to a node of
-    // an earlier build.
-    if (mustExist && ",".equals(delimiter) && nulls.equals(List.of("")) && decimalMark == null) {
+    // In cluster version 1, a COPY has these options and cannot say STRICT. Its node may still be
+    // at that version when this one is not.
+    if (mustExist
+        && request.settings().get(CLUSTER_ENABLED)
+        && format == LoadOptions.Format.CSV
+        && Boolean.TRUE.equals(hasHeader)
+        && !isTool
+        && ",".equals(delimiter)
+        && nulls.equals(List.of(""))
+        && decimalMark == null) {
       flags.add(CsvOptions.Flag.STRICT);
     }
     CsvOptions csv =
@@ -113,12 +133,13 @@ record LoadArguments(
         data,
         replaces,
         mustExist,
+        mustBeNew,
         new LoadOptions(
             format,
             encoding == null ? null : LoadOptions.encoding(encoding),
             csv,
             types,
-            LoadOptions.Syntax.COMMAND),
+            isTool ? LoadOptions.Syntax.TOOL : LoadOptions.Syntax.COMMAND),
         ticket);
   }
 

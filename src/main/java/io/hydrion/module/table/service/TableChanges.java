@@ -1,7 +1,7 @@
 package io.hydrion.module.table.service;
 
 import io.hydrion.execution.Request;
-import io.hydrion.module.table.KeyLookup;
+import io.hydrion.execution.Suspension;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.cpu.Query;
@@ -10,11 +10,8 @@ import io.hydrion.module.table.cpu.TableUpdates;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.format.ByteSource;
-import io.hydrion.module.table.format.LoadOptions;
-import io.hydrion.module.table.format.TableFile;
 import io.hydrion.module.table.format.TableLog;
 import io.hydrion.module.table.format.TableLog.Definition;
-import io.hydrion.module.table.format.TableLog.Part;
 import io.hydrion.module.table.migration.TableString;
 import io.hydrion.module.table.plan.Field;
 import io.hydrion.protocol.CommandError;
@@ -22,13 +19,11 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.store.Entry;
-import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
@@ -100,11 +95,7 @@ final class TableChanges {
    * @param source the table as the query read it; null if it did not
    */
   static void checkUnchanged(Request request, int key, @Nullable TableValue source) {
-    Entry entry = request.key(key);
-    if (source != null
-        && !(request.db().write(entry)
-            && entry.isObject()
-            && request.db().partition(entry).object(entry).equals(source))) {
+    if (source != null && !source.equals(TableAccess.find(request, request.writeKey(key)))) {
       throw TableException.invalid("the destination changed while the query was reading it");
     }
   }
@@ -140,87 +131,24 @@ final class TableChanges {
     out.integer(rows.size());
   }
 
-  /**
-   * Rows loaded from a file.
-   *
-   * @param whole the new table, or null if the rows are appended to an existing table through
-   *     {@code part}
-   * @param note an optional notice for the user; see {@link TableFile#notes}
-   */
-  record Loaded(long rows, @Nullable Part part, @Nullable Built whole, @Nullable String note) {
-    static Loaded of(Definition table, TableLog.Insertion insertion, boolean isWhole, Query query) {
-      Part part = insertion.finish();
-      if (!isWhole) {
-        return new Loaded(insertion.rows(), part, null, null);
-      }
-      Built empty = Built.of(table, List.of(), query::check);
-      Built whole =
-          new Built(empty.table.with(part), List.of(empty.parts.getFirst(), part.bytes()));
-      KeyLookup.checkAdded(empty.table.version(), whole.table.version());
-      return new Loaded(insertion.rows(), null, whole, null);
-    }
-
-    Loaded withNotes(List<String> notes) {
-      return new Loaded(rows, part, whole, notes.isEmpty() ? null : String.join(".\n", notes));
-    }
-  }
-
   void load(Request request, RespWriter out) {
     LoadArguments arguments = LoadArguments.parse(request);
-    Workspace workspace = tables.workspace(request, arguments.ticket());
-    TableValue table = workspace.lookUp(request, 1, true);
-    if (table == null && arguments.mustExist()) {
+    TableLoad load =
+        new TableLoad(request, tables.workspace(request, arguments.ticket()), arguments.replaces());
+    if (load.old() == null && arguments.mustExist()) {
       throw new CommandError(Errors.NO_SUCH_KEY);
+    } else if (load.old() != null && arguments.mustBeNew()) {
+      throw new CommandError(EXISTS);
     }
     request.budget().reserve(request.byteCount());
-    Definition definition = table == null ? null : Definition.of(table.version());
-    ByteSource data = ByteSource.of(request.suspension().retain(arguments.data()));
     Query query = tables.query(MILLIS_MAX);
+    Suspension.Retained data = request.suspension().retain(arguments.data());
     tables.await(
         request,
         query,
-        () -> read(data, arguments, definition, query),
-        (again, to, loaded) -> finishLoad(again, to, workspace, loaded, definition));
-  }
-
-  private static Loaded read(
-      ByteSource data, LoadArguments arguments, @Nullable Definition old, Query query) {
-    LoadOptions options = arguments.options();
-    TableFile file = TableFile.open(data, options, query);
-    Definition definition = old == null ? new Definition(options.schemaFor(file)) : old;
-    Schema columns = definition.schema();
-    options.checkTypes(columns);
-    TableLog.Insertion insertion = new TableLog.Insertion(query);
-    file.map(columns, insertion::encode).forEach(insertion::add);
-    return Loaded.of(definition, insertion, old == null || arguments.replaces(), query)
-        .withNotes(file.notes());
-  }
-
-  static void finishLoad(
-      Request request,
-      RespWriter out,
-      Workspace workspace,
-      Loaded loaded,
-      @Nullable Definition old) {
-    TableValue table = workspace.lookUp(request, 1, true);
-    Definition now = table == null ? null : Definition.of(table.version());
-    if (loaded.whole != null && Objects.equals(now, old)) {
-      workspace.store(request, 1, loaded.whole, true);
-    } else if (loaded.part != null
-        && table != null
-        && old != null
-        && table.schema().equals(old.schema())) {
-      workspace.apply(request, 1, table, new Workspace.RowChange(loaded.part, loaded.rows, false));
-    } else {
-      throw new CommandError("ERR the table has been replaced or altered meanwhile; try again");
-    }
-    if (loaded.note == null) {
-      out.integer(loaded.rows);
-    } else {
-      out.array(2);
-      out.integer(loaded.rows);
-      out.bulk(Bytes.utf8(loaded.note));
-    }
+        () -> load.read(ByteSource.of(data.bytes()), arguments.options(), query),
+        load::finish,
+        data::release);
   }
 
   // ---- updating and deleting existing rows
@@ -249,7 +177,7 @@ final class TableChanges {
       throw new CommandError(Errors.SYNTAX);
     }
     Change change = new Edit(TableArguments.text(request, 3), null);
-    change(request, change, true, tables.query(MILLIS_MAX));
+    change(request, stored, change, true, tables.query(MILLIS_MAX));
   }
 
   void update(Request request, RespWriter out) {
@@ -270,7 +198,7 @@ final class TableChanges {
       }
     }
     Change change = new Edit(all ? null : TableArguments.text(request, end + 1), values);
-    change(request, change, true, tables.query(MILLIS_MAX));
+    change(request, stored, change, true, tables.query(MILLIS_MAX));
   }
 
   /**
@@ -279,11 +207,12 @@ final class TableChanges {
    * @param mayCompact whether to compact the table first if it is much larger than its live rows
    *     require
    */
-  void change(Request request, Change change, boolean mayCompact, Query query) {
-    TableValue table = find(request);
+  void change(
+      Request request, Workspace workspace, Change change, boolean mayCompact, Query query) {
+    TableValue table = workspace.require(request, keyOf(request), true);
     Compaction compaction = new Compaction(tables, keyOf(request), query);
-    if (mayCompact && table.version().isLoose()) {
-      compaction.run(request, table, (again, to) -> change(again, change, false, query));
+    if (mayCompact && workspace.isShared() && table.version().isLoose()) {
+      compaction.run(request, table, (again, to) -> change(again, workspace, change, false, query));
       return;
     }
     Supplier<Computed> work = change.prepare(request, table, query);
@@ -296,17 +225,19 @@ final class TableChanges {
               computed.base,
               computed.rows.deleted(),
               Workspace.RowChange.of(computed.base, computed.rows, true),
-              compaction.remainder(computed.base, computed.rows));
+              workspace.isShared()
+                  ? compaction.remainder(computed.base, computed.rows)
+                  : Optional.empty());
         },
         (again, to, changed) -> {
-          TableValue now = find(again);
+          TableValue now = workspace.require(again, keyOf(again), true);
           if (!now.hasOnlyGrownSince(table) || !now.hasOnlyGrownSince(changed.base)) {
-            change(again, change, mayCompact, query);
+            change(again, workspace, change, mayCompact, query);
             return;
           } else if (changed.remainder.isEmpty()
               || !compaction.replace(
                   again, changed.base, changed.deleted, changed.remainder.get())) {
-            stored.apply(again, keyOf(again), now, changed.rows);
+            workspace.apply(again, keyOf(again), now, changed.rows);
           }
           to.integer(changed.deleted.length);
         });

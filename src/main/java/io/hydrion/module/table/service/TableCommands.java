@@ -73,9 +73,9 @@ public final class TableCommands {
           + " [DEVICE <AUTO | GPU | CPU>] [<WITHCURSOR COUNT rows>]";
 
   private static final String LOAD_OPTIONS =
-      " [XX] [DELIMITER delimiter] [QUOTE quote] [HEADER | NOHEADER] [SKIP lines:integer] [NULL"
-          + " text [NULL text ...]] [DATEFORMAT dateformat] [DECIMAL mark] [ENCODING encoding]"
-          + " [PAD] [TRIM] [STRICT] [TYPE column type [TYPE column type ...]]"
+      " [NX | XX] [DELIMITER delimiter] [QUOTE quote] [HEADER | NOHEADER] [SKIP lines:integer]"
+          + " [NULL text [NULL text ...]] [DATEFORMAT dateformat] [DECIMAL mark] [ENCODING"
+          + " encoding] [PAD] [TRIM] [STRICT] [TYPE column type [TYPE column type ...]] [TOOL]"
           + " [TRANSACTION ticket]";
 
   /** The default number of rows that TABLE.CURSOR READ returns. */
@@ -86,12 +86,6 @@ public final class TableCommands {
 
   private static final int CURSORS_MAX = 1000;
   private static final long CURSOR_IDLE_MILLIS = 300_000;
-
-  /**
-   * The memory limit for a query that runs inline on the event loop. A query that needs more runs
-   * in the background, however few rows it has.
-   */
-  private static final long INLINE_BYTES_MAX = 256 * 1024;
 
   private final TableService tables;
   private final TableChanges changes;
@@ -451,7 +445,7 @@ public final class TableCommands {
     if (stages.device() == GpuEngine.Choice.GPU || stages.describes()) {
       return false;
     }
-    Query query = tables.smallQuery(stages.timeoutMillis(), INLINE_BYTES_MAX);
+    Query query = tables.smallQuery(stages.timeoutMillis());
     try {
       Map<String, Plan> scans = inputs.scans();
       Plan plan = stages.planIfShort(scans, query);
@@ -491,7 +485,7 @@ public final class TableCommands {
     if (stages.hasReplyOptions()) {
       throw TableException.invalid("FORMAT and WITHCURSOR can't be used with INTO");
     }
-    if (stages.workspace(tables) instanceof PrivateTables) {
+    if (!stages.workspace(tables).isShared()) {
       throw TableException.invalid("TRANSACTION can't be used with INTO");
     }
     Inputs inputs = inputs(request, keys, stages);

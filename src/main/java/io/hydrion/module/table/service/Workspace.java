@@ -1,12 +1,16 @@
 package io.hydrion.module.table.service;
 
 import io.hydrion.execution.Request;
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.cpu.TableUpdates;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.format.TableLog;
 import io.hydrion.module.table.format.TableLog.Part;
 import io.hydrion.module.table.service.TableChanges.Built;
+import io.hydrion.module.table.sql.text.SqlChange.IfExists;
+import io.hydrion.protocol.RespWriter;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,8 +23,27 @@ sealed interface Workspace permits StoredTables, PrivateTables {
    * The rows that a statement deletes and inserts.
    *
    * @param hasRead whether they depend on the rows that the table had
+   * @param keyCheck fails if the change would violate a key of a stored table
    */
-  record RowChange(Part part, long inserted, boolean hasRead) {
+  record RowChange(Part part, long inserted, boolean hasRead, Consumer<TableValue> keyCheck) {
+    RowChange(Part part, long inserted, boolean hasRead) {
+      this(part, inserted, hasRead, table -> table.checkKeys(part));
+    }
+
+    /**
+     * Does the slow part of an insertion into a version of a stored table, without its lock.
+     *
+     * @param isLogged whether the log or a replica will need the record
+     */
+    static RowChange insertion(
+        TableValue table, Part part, long rows, boolean isLogged, Budget memory) {
+      Consumer<TableValue> keyCheck = table.checkKeysAhead(part, rows, memory);
+      if (isLogged) {
+        part.bytes();
+      }
+      return new RowChange(part, rows, false, keyCheck);
+    }
+
     static RowChange of(TableValue table, TableUpdates.Change rows, boolean hasRead) {
       return new RowChange(
           table.decode(TableLog.change(rows.deleted(), rows.inserted())),
@@ -33,6 +56,12 @@ sealed interface Workspace permits StoredTables, PrivateTables {
     }
   }
 
+  /**
+   * Whether these are the tables that all clients see. Only those change while a command waits, and
+   * only those are compacted.
+   */
+  boolean isShared();
+
   /** Returns the table at a key, or null if the key does not exist. */
   @Nullable TableValue lookUp(Request request, int key, boolean toChange);
 
@@ -41,6 +70,16 @@ sealed interface Workspace permits StoredTables, PrivateTables {
 
   /** Returns the views of the selected database, sorted by name. */
   List<View> views(Request request);
+
+  /** Fails if views cannot be changed here. */
+  void checkViewChange(Request request);
+
+  /** Stores a view, or drops the one with the name if {@code view} is null, and replies. */
+  void setView(
+      Request request, RespWriter out, String name, @Nullable View view, IfExists ifExists);
+
+  /** Whether there is a table with a name, or null if only the keyspace can tell. */
+  @Nullable Boolean hasTable(String name);
 
   /** Applies a change to the table that {@link #lookUp} returns, unless it violates a key. */
   void apply(Request request, int key, TableValue table, RowChange change);

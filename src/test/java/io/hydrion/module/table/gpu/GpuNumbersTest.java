@@ -1,5 +1,7 @@
 package io.hydrion.module.table.gpu;
 
+import static io.hydrion.module.table.expression.Function.MULTIPLY;
+import static io.hydrion.module.table.expression.Function.OR_ZERO;
 import static io.hydrion.module.table.gpu.NumberPlans.sql;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -10,12 +12,15 @@ import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.gpu.GpuEngine.Choice;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.sql.Duck;
 import io.hydrion.testing.TestSeed;
 import java.util.List;
 import java.util.Random;
+import java.util.function.Function;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -53,8 +58,9 @@ class GpuNumbersTest extends GpuFixture {
         "SELECT COUNT(*), SUM(u.id) FROM t JOIN t u ON t.d = u.e",
         "SELECT id FROM t WHERE id % 7 = 0",
         "SELECT CAST(n AS REAL) * CAST(id / 7::FLOAT8 AS REAL), CAST(d AS REAL) FROM t WHERE id % 9"
-            + " <> 3",
-        "SELECT SQRT(ABS(d) * id), SQRT(-0e0 * id), POWER(d * id / 3, 2) FROM t WHERE id % 9 <> 3",
+            + " NOT IN (3, 8)",
+        "SELECT SQRT(ABS(d) * id), SQRT(-0e0 * id), POWER(d * id / 3, 2) FROM t WHERE id % 9 NOT IN"
+            + " (3, 8)",
         "SELECT n % 7, n % -7, n % (2 * id - 81), \"any\" % 3, -n, ABS(n), -d, ABS(d) FROM t",
         "SELECT n / 7, n / -7, n / (2 * id - 81), n / NULLIF(id, 0), n * 0.5 % 0.3 FROM t",
         "SELECT id / 0.3, id * 0.1 / 0.1, id * 0.01 / (id + 0.5) + 1, ROUND(d), ROUND(-e) FROM t",
@@ -133,6 +139,29 @@ class GpuNumbersTest extends GpuFixture {
     assertIsOutOfRange(sql("SELECT CAST(d AS REAL) FROM t", extremes()));
     Plan variance = sql("SELECT VAR_POP(d * 1e8) FROM t WHERE d = -1e300", extremes());
     assertThatThrownBy(() -> onGpu(variance)).hasMessageEndingWith("out of range");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"d * 1e-10", "d / 1e10", "CAST(d AS REAL)", "POWER(d, 2)", "d * e * 0.1"})
+  void floatsThatUnderflow_areLeftToTheCpu(String value) {
+    String text = "SELECT " + value + " FROM t WHERE id % 9 <> 3";
+    assertThatThrownBy(() -> onGpu(sql(text, extremes()))).hasMessageEndingWith("out of range");
+    assertThatThrownBy(() -> onCpu(sql(text, extremes()))).hasMessageContaining("too close to 0");
+    assertSameOrder(sql(text + " AND id % 9 < 8 AND id < 72", extremes()));
+  }
+
+  @Test
+  void productOfAnEarlierDialect_runsOnTheGpuUnlessItUnderflows() {
+    Function<String, Plan> square =
+        rows -> {
+          Plan d = sql("SELECT d FROM t WHERE " + rows, extremes());
+          Expression product = Expressions.call(MULTIPLY, d.column(0), d.column(0));
+          return new Plan.Project(d, List.of(Expressions.call(OR_ZERO, product)), List.of("y"));
+        };
+    assertSameOrder(square.apply("id % 9 NOT IN (3, 8)"));
+    Plan tiny = square.apply("id % 9 = 8");
+    assertThatThrownBy(() -> onGpu(tiny)).hasMessageEndingWith("out of range");
+    assertThat(onCpu(tiny).rows()).isPositive();
   }
 
   /** Beyond 2^53, converting the digits and then dividing them would round twice. */
