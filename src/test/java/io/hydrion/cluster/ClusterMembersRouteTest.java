@@ -106,9 +106,11 @@ class ClusterMembersRouteTest {
   }
 
   @Test
-  void primaryThatRefusesWrites_isReportedByAllNodes_untilItHasDiskSpace(@TempDir Path directory) {
+  void primaryThatRefusesWrites_isReportedByAllNodes_untilItHasDiskSpace(
+      @TempDir Path directory, @TempDir Path otherDirectory) {
     FullDisk disk = new FullDisk();
-    try (Hydrion other = start();
+    try (Hydrion other =
+            start(Config.builder().dir(otherDirectory).set("appendonly", "yes"), new FullDisk());
         Hydrion primary = start(Config.builder().dir(directory).set("appendonly", "yes"), disk)) {
       TwoNodes.call(primary, "CLUSTER ADDSLOTSRANGE 0 16383");
       Runbook.meet(primary, other);

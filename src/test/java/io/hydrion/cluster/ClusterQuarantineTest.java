@@ -249,6 +249,8 @@ class ClusterQuarantineTest extends TwoNodes {
     assertThat(run(first, "redis-cli config set cluster-quarantine-seconds 0")).isEqualTo("OK");
     awaitSync(first);
     awaitSwept();
+    assertThat(call(first, "CLUSTER PROBLEMS")).contains(" in cluster-quarantine-seconds.");
+    assertThat(run(first, "redis-cli config unset cluster-quarantine-seconds")).isEqualTo("OK");
     assertThat(call(first, "CLUSTER INFO")).doesNotContain("cluster_problem");
   }
 

@@ -718,9 +718,9 @@ class ConsoleTest extends ConsoleFixture {
       own.client().set("a", "outlives its primary");
       own.client().set("b", "is on the other shard");
 
-      primary.client().call("CONFIG", "SET", "maxmemory", "1");
+      TestServers.engine(primary).context().settings().set("maxmemory", "1");
       browser.sees(primary.port() + ": Memory is at its limit");
-      primary.client().call("CONFIG", "SET", "maxmemory", "0");
+      TestServers.engine(primary).context().settings().set("maxmemory", "0");
       browser.seesNo("Memory is at its limit");
 
       browser.clickInRow(":" + spare.port(), "Leave");
