@@ -31,7 +31,8 @@ import java.util.concurrent.locks.ReadWriteLock;
  * thread; others may read its counts and close it.
  */
 final class ShardFollower implements RdbPayloads.Sink, Closeable {
-  private static final int READ_BYTES = 64 * 1024;
+  /** Large enough to catch up, although the events of each read wait for the target's disks. */
+  private static final int READ_BYTES = 512 * 1024;
 
   /** How often a follower that waits for writes checks whether the link has been replaced. */
   private static final long POLL_MILLIS = 100;
