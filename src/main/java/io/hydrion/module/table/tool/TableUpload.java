@@ -3,6 +3,7 @@ package io.hydrion.module.table.tool;
 import static io.hydrion.tool.ShellSession.bytes;
 
 import io.hydrion.memory.Budget;
+import io.hydrion.memory.BudgetException;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.ConstraintWords;
@@ -64,10 +65,13 @@ public final class TableUpload {
   /** A file that is sent whole takes at most this fraction of the server's memory. */
   private static final int FILES_IN_MEMORY = 32;
 
-  /** The default of proto-max-bulk-len, and its lowest value. */
+  /** The default of proto-max-bulk-len, and the lowest limit that a server can have. */
   private static final int BULK_BYTES_MAX = 512 << 20;
 
   private static final int BULK_BYTES_MIN = 1 << 20;
+
+  /** What a command may take besides its file. */
+  private static final int OPTION_BYTES = 64 << 10;
 
   private static final Duration STAGING = Duration.ofMinutes(10);
 
@@ -94,8 +98,8 @@ public final class TableUpload {
   /** The server's reply to INFO memory, or empty if the user may not run INFO. */
   private String memory = "";
 
-  /** The longest argument that the server takes. */
-  private long bulkBytesMax = BULK_BYTES_MAX;
+  /** The longest file that the server takes. It closes the connection at a longer one. */
+  private long bulkBytesMax = EXCERPT_BYTES_MAX;
 
   public TableUpload(ShellSession session, String key, LocalFiles files) {
     this.session = session;
@@ -124,7 +128,7 @@ public final class TableUpload {
         refuseView();
       }
       memory = text(session.execute(List.of("INFO", "memory")));
-      if (source.length() > BULK_BYTES_MIN) {
+      if (source.length() > BULK_BYTES_MIN - OPTION_BYTES) {
         readBulkLimit();
       }
       return source.length() <= Math.min(bulkBytesMax, memoryLimit() / FILES_IN_MEMORY)
@@ -139,9 +143,13 @@ public final class TableUpload {
   }
 
   private void readBulkLimit() throws IOException {
-    List<?> pair = list(session.execute(List.of("CONFIG", "GET", "proto-max-bulk-len")));
-    if (pair.size() == 2) {
-      bulkBytesMax = Math.min(bulkBytesMax, Long.parseLong(text(pair.getLast())));
+    List<?> pairs =
+        list(
+            session.execute(
+                List.of("CONFIG", "GET", "proto-max-bulk-len", "client-query-buffer-limit")));
+    if (pairs.size() == 4) {
+      long limit = Math.min(Long.parseLong(text(pairs.get(1))), Long.parseLong(text(pairs.get(3))));
+      bulkBytesMax = Math.min(BULK_BYTES_MAX, limit - OPTION_BYTES);
     }
   }
 
@@ -353,11 +361,13 @@ public final class TableUpload {
     words.addAll(List.of(options));
     file.options().forEach(word -> words.add(bytes(word)));
     Object reply = execute(words, new Streamed(file.length(), file::stream));
-    // The command is not tried in another way if the table has changed meanwhile.
+    // The command is not tried in another way if the table has changed meanwhile, or if somebody
+    // has stopped it.
     return reply instanceof ReplyError error
             && error.message().matches("(?s)(ERR|OOM) .*")
             && !error.message().equals(Errors.NO_SUCH_KEY)
             && !error.message().endsWith("try again")
+            && !error.message().equals(BudgetException.cancelled().getMessage())
         ? null
         : reply;
   }

@@ -132,6 +132,13 @@ class TableToolTest {
   }
 
   @Test
+  void fileOverTheQueryBufferLimit_isSentInPieces() throws IOException {
+    run("CONFIG", "SET", "proto-max-bulk-len", "512mb", "client-query-buffer-limit", "1mb");
+    assertThat(load(LARGE)).isZero();
+    assertThat(table()).isEqualTo(LARGE);
+  }
+
+  @Test
   void standardInput_isLoadedWithOptions() {
     List<String> arguments =
         List.of("-", "t", "--no-header", "--type", "column1=F64", "--null", "x");
