@@ -86,20 +86,30 @@ public final class Main {
       System.exit(serve.run());
     }
     try {
-      System.exit(
-          words.getFirst().equals("table")
-              ? runTable(options)
-              : execute(commandLine(serve), words));
+      System.exit(runTool(serve, words));
     } catch (ConfigException e) { // the file with the tools' default password is unusable
       System.err.println(e.getMessage());
       System.exit(1);
     }
   }
 
-  /** Reading the options of all tools, or starting Log4j, would take longer than most loads. */
-  private static int runTable(List<String> options) {
-    InternalLoggerFactory.setDefaultFactory(JdkLoggerFactory.INSTANCE);
-    return run(new TableTool(System.out, System.err, System.in), options);
+  /** Reading the options of all tools, or starting Log4j, would take longer than most commands. */
+  private static int runTool(Serve serve, List<String> words) {
+    String name = words.getFirst();
+    if (!List.of("demo", "stress").contains(name)) { // their servers and clients write a log
+      InternalLoggerFactory.setDefaultFactory(JdkLoggerFactory.INSTANCE);
+    }
+    Tool[] tools = tools(serve);
+    for (Tool tool : tools) {
+      if (name(tool).equals(name) && !(tool instanceof Serve || tool instanceof Completion)) {
+        return execute(commandLine(tool.out(), tool), words);
+      }
+    }
+    return execute(fullCommandLine(tools), words);
+  }
+
+  private static String name(Tool tool) {
+    return tool.getClass().getAnnotation(Command.class).name();
   }
 
   /**
@@ -115,12 +125,13 @@ public final class Main {
 
   /** Returns the picocli command line with all tools, for generating their help text. */
   public static CommandLine commandLine() {
-    return commandLine(new Serve(System.out, System.err, System.in, List.of(), Map.of()));
+    return fullCommandLine(
+        tools(new Serve(System.out, System.err, System.in, List.of(), Map.of())));
   }
 
-  private static CommandLine commandLine(Serve serve) {
+  private static Tool[] tools(Serve serve) {
     PrintStream out = System.out;
-    Tool[] tools = {
+    return new Tool[] {
       serve,
       new Demo(out),
       new ShellTool(out, System.err, System.in),
@@ -138,7 +149,10 @@ public final class Main {
       new ClusterAdmin(out),
       new Completion(out)
     };
-    CommandLine line = commandLine(out, tools);
+  }
+
+  private static CommandLine fullCommandLine(Tool[] tools) {
+    CommandLine line = commandLine(System.out, tools);
     CommandLine server = requireNonNull(line.getSubcommands().get("server"));
     server.getHelpSectionMap().put(SECTION_KEY_COMMAND_LIST, help -> DirectiveManual.help());
     if (Boolean.getBoolean("hydrion.checkout")) {
@@ -149,7 +163,7 @@ public final class Main {
 
   /** Runs one tool with these arguments, and returns the exit status. */
   public static int run(Tool tool, List<String> args) {
-    Stream<String> name = Stream.of(tool.getClass().getAnnotation(Command.class).name());
+    Stream<String> name = Stream.of(name(tool));
     return execute(commandLine(tool.out(), tool), Stream.concat(name, args.stream()).toList());
   }
 
