@@ -33,6 +33,20 @@ public final class Directive<T> {
     PROTECTED
   }
 
+  /** Which nodes of a cluster a directive's value is meant for. */
+  public enum Scope {
+    /** The value is particular to a node, such as an address or a file. */
+    NODE,
+    /** The value is set on each node, but should be the same on all of them. */
+    UNIFORM,
+    /** As {@link #SHARED}, but a node that starts later has its own configuration again. */
+    SHARED_UNTIL_RESTART,
+    /** CONFIG SET changes all nodes, unless it is sent to a node's own port. */
+    SHARED,
+    /** As {@link #SHARED}; with a {@code cluster-secret}, also on a node's own port. */
+    ALWAYS_SHARED
+  }
+
   /** How far Hydrion implements a directive. */
   public enum Support {
     /** The directive has the same effect as in Redis. */
@@ -63,6 +77,7 @@ public final class Directive<T> {
   private Mutability mutability = Mutability.MUTABLE;
   private String refusalReason = "";
   private Support support = Support.SUPPORTED;
+  private @Nullable Scope scope;
   private boolean sensitive;
   private boolean hidden;
   private boolean reapplied;
@@ -103,6 +118,26 @@ public final class Directive<T> {
 
   Directive<T> guarded() {
     mutability = Mutability.PROTECTED;
+    return this;
+  }
+
+  public Directive<T> perNode() {
+    scope = Scope.NODE;
+    return this;
+  }
+
+  Directive<T> uniform() {
+    scope = Scope.UNIFORM;
+    return this;
+  }
+
+  Directive<T> sharedUntilRestart() {
+    scope = Scope.SHARED_UNTIL_RESTART;
+    return this;
+  }
+
+  Directive<T> alwaysShared() {
+    scope = Scope.ALWAYS_SHARED;
     return this;
   }
 
@@ -213,6 +248,22 @@ public final class Directive<T> {
 
   public Support support() {
     return support;
+  }
+
+  /**
+   * Unless its declaration says otherwise, a directive is shared if it has an effect, is no secret,
+   * and any administrator can change it at runtime.
+   */
+  public Scope scope() {
+    if (scope != null) {
+      return scope;
+    }
+    return mutability == Mutability.MUTABLE
+            && support == Support.SUPPORTED
+            && !sensitive
+            && !statement()
+        ? Scope.SHARED
+        : Scope.NODE;
   }
 
   /** Whether to keep the value out of the slow log, MONITOR and logs. */

@@ -222,9 +222,9 @@ class ClusterQuarantineTest extends TwoNodes {
     Hydrion replica = replicaOf(first, Map.of());
     assertThat(call(replica, "CLIENT PAUSE 1000000 WRITE")).isEqualTo("OK");
     call(first, "SET b " + "2".repeat(1 << 20)); // too large for the paused replica to read ahead
-    assertThat(call(first, "CONFIG SET repl-timeout 1")).isEqualTo("OK");
+    assertThat(callDirect(first, "CONFIG SET repl-timeout 1")).isEqualTo("OK");
     assertThat(call(first, "DISK.PURGE")).isEqualTo("OK"); // empties the replication backlog
-    call(first, "CONFIG SET repl-timeout 60");
+    callDirect(first, "CONFIG SET repl-timeout 60");
     call(replica, "CLIENT KILL TYPE master");
     assertThat(call(replica, "CLIENT UNPAUSE")).isEqualTo("OK");
 
@@ -249,6 +249,8 @@ class ClusterQuarantineTest extends TwoNodes {
     assertThat(run(first, "redis-cli config set cluster-quarantine-seconds 0")).isEqualTo("OK");
     awaitSync(first);
     awaitSwept();
+    assertThat(call(first, "CLUSTER PROBLEMS")).contains(" in cluster-quarantine-seconds.");
+    assertThat(run(first, "redis-cli config unset cluster-quarantine-seconds")).isEqualTo("OK");
     assertThat(call(first, "CLUSTER INFO")).doesNotContain("cluster_problem");
   }
 
@@ -385,7 +387,7 @@ class ClusterQuarantineTest extends TwoNodes {
     Files.createDirectory(home(first));
     Files.write(home(first).resolve("20000101-000000-000-reset.rdb"), new byte[1]);
     Path renamed = Files.write(home(first).resolve("keep.rdb"), new byte[1]);
-    call(first, "CONFIG SET cluster-quarantine-size 1000 rdbcompression no");
+    callDirect(first, "CONFIG SET cluster-quarantine-size 1000 rdbcompression no");
     sweep("x".repeat(5000));
     Path large = files(first).getFirst();
     sweep("small");

@@ -339,6 +339,17 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     return server.quorum().ask(node, message, timeoutMillis);
   }
 
+  /** Asks the given node about settings. */
+  public CompletableFuture<byte[]> askSettings(String node, byte[] question, long timeoutMillis) {
+    byte[] message = new MigrationMessage(Kind.SETTINGS, 0, question).toBytes();
+    return server.quorum().ask(node, message, timeoutMillis);
+  }
+
+  @Override
+  public Map<String, Integer> settings() {
+    return cluster.sharedSettings().hashes();
+  }
+
   @Override
   public boolean refusesWrites() {
     return server.refusesWrites();
@@ -415,6 +426,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
         case PROBE -> switchover.probe();
         case STREAM -> server.streams().answer(message.body());
         case LIBRARIES -> cluster.libraries().copies().answer(message.body());
+        case SETTINGS -> cluster.sharedSettings().answer(message.body());
         case LEARN -> cluster.learn(message.from()).thenApply(done -> Bytes.EMPTY);
         case STORES -> cluster.learn(message.from()).thenCompose(done -> storesRevision());
         case RUNNING -> {
