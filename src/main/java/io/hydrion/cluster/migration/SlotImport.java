@@ -152,7 +152,7 @@ final class SlotImport {
         }
       }
       case DROP -> end(false);
-      case CEDE, SUCCEED, LEARN, STREAM, LIBRARIES, STORES, PROBE, RUNNING ->
+      case CEDE, SUCCEED, LEARN, STREAM, LIBRARIES, SETTINGS, STORES, PROBE, RUNNING ->
           throw new IOException("not a slot migration message");
     }
   }
