@@ -69,7 +69,7 @@ class FindingWhatIsSlowTest extends TwoNodes {
         CompletableFuture.supplyAsync(
             () -> {
               try (Jedis client = connect(port)) {
-                return call(client, "INFO.SLOW");
+                return call(client, "INFO.SLOW COUNT 100");
               }
             });
     for (int i = 0; !report.isDone(); i++) {
@@ -82,9 +82,11 @@ class FindingWhatIsSlowTest extends TwoNodes {
         .containsPattern("# Users\n(.+\n)*.*shop ")
         .containsPattern("# Hot keys\n.*\n.* \\{a}hot\n")
         .containsPattern("# Largest keys\n.*\n.* hash +0 +\\{a}large\n")
-        .containsOnlyOnce("{a}hot")
-        .containsOnlyOnce("{a}large\n")
         .doesNotContain("# Notes");
+    // On a busy machine, any command may be among the slow ones.
+    assertThat(report.join().substring(report.join().indexOf("# Hot keys")))
+        .containsOnlyOnce("{a}hot")
+        .containsOnlyOnce("{a}large");
     return report.join();
   }
 
