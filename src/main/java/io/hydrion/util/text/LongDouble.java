@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
  */
 public record LongDouble(boolean negative, long mantissa, int exponent, boolean finite) {
   /*
-   * All arithmetic is exact, on big integers, with one rounding at its end, to the nearest, ties to
-   * even. Exponents reach from -16445 (the last bit of the smallest subnormal) to 16383-63, so the
+   * All arithmetic is exact, with one rounding at its end, to the nearest, ties to even. It uses a
+   * pair of longs where 128 bits suffice, and big integers elsewhere. Exponents reach from -16445 (the last bit of the smallest subnormal) to 16383-63, so the
    * integers have at most some ten thousand bits; texts are at most 5,119 digits long, as in Redis,
    * and exponents beyond any sense are cut off before anything is computed with them.
    */
@@ -88,7 +88,10 @@ public record LongDouble(boolean negative, long mantissa, int exponent, boolean 
 
   private static @Nullable LongDouble parseDigits(
       byte[] a, int from, int end, boolean negative, int radix) {
-    StringBuilder digits = new StringBuilder(end - from);
+    BigInteger head = BigInteger.ZERO;
+    long tail = 0; // the digits after the head, which it takes before they overflow
+    long tailScale = 1;
+    int significant = 0;
     int seen = 0;
     int fraction = 0;
     boolean point = false;
@@ -100,9 +103,14 @@ public record LongDouble(boolean negative, long mantissa, int exponent, boolean 
       } else if (Character.digit(c, radix) >= 0) {
         seen++;
         fraction += point ? 1 : 0;
-        if (c != '0' || !digits.isEmpty()) {
-          digits.append((char) c);
+        significant += c != '0' || significant > 0 ? 1 : 0;
+        if (tailScale > Long.MAX_VALUE / 16) {
+          head = append(head, tail, tailScale);
+          tail = 0;
+          tailScale = 1;
         }
+        tail = tail * radix + Character.digit(c, radix);
+        tailScale *= radix;
       } else {
         break;
       }
@@ -120,15 +128,19 @@ public record LongDouble(boolean negative, long mantissa, int exponent, boolean 
         return null;
       }
     }
-    if (digits.isEmpty()) {
+    if (significant == 0) {
       return new LongDouble(negative, 0, 0, true);
     }
-    BigInteger whole = new BigInteger(digits.toString(), radix);
+    BigInteger whole = append(head, tail, tailScale);
     LongDouble value =
         radix == 10
-            ? ofDecimal(negative, whole, digits.length(), exponent - fraction)
+            ? ofDecimal(negative, whole, significant, exponent - fraction)
             : round(negative, whole, exponent - 4 * fraction, false);
     return value.finite && value.mantissa != 0 ? value : null;
+  }
+
+  private static BigInteger append(BigInteger head, long tail, long tailScale) {
+    return head.multiply(BigInteger.valueOf(tailScale)).add(BigInteger.valueOf(tail));
   }
 
   /**
@@ -184,25 +196,54 @@ public record LongDouble(boolean negative, long mantissa, int exponent, boolean 
    *     must then be at least two bits longer than a mantissa
    */
   private static LongDouble round(boolean negative, BigInteger bits, int exponent, boolean more) {
-    int drop = Math.max(bits.bitLength() - MANTISSA_BITS, EXPONENT_MIN - exponent);
-    BigInteger rounded = drop > 0 ? halfEven(bits, drop, more) : bits;
-    int scale = drop > 0 ? exponent + drop : exponent;
-    if (rounded.bitLength() > MANTISSA_BITS) {
-      rounded = rounded.shiftRight(1);
-      scale++;
-    }
-    if (rounded.signum() != 0 && rounded.bitLength() + scale > BITS_MAX) {
-      return new LongDouble(negative, 0, 0, false);
-    }
-    return new LongDouble(negative, rounded.longValue(), scale, true);
+    int excess = Math.max(0, bits.bitLength() - 2 * Long.SIZE);
+    BigInteger top = bits.shiftRight(excess);
+    long high = top.shiftRight(Long.SIZE).longValue();
+    boolean isCut = excess > 0 && bits.getLowestSetBit() < excess;
+    return round(negative, high, top.longValue(), exponent + excess, more || isCut);
   }
 
-  /** Drops a number's lowest {@code drop} bits, rounding to nearest, ties to even. */
-  private static BigInteger halfEven(BigInteger bits, int drop, boolean more) {
-    BigInteger kept = bits.shiftRight(drop);
-    boolean half = bits.testBit(drop - 1);
-    boolean aboveHalf = more || bits.getLowestSetBit() < drop - 1;
-    return half && (aboveHalf || kept.testBit(0)) ? kept.add(BigInteger.ONE) : kept;
+  /** Rounds an unsigned number of 128 bits, times 2^exponent, to the nearest long double. */
+  private static LongDouble round(
+      boolean negative, long high, long low, int exponent, boolean more) {
+    int drop = Math.max(bitLength(high), EXPONENT_MIN - exponent);
+    long rounded = drop > 0 ? halfEven(high, low, drop, more) : low;
+    int scale = exponent + drop;
+    if (rounded == 0 && shiftRight(high, low, drop) != 0) { // the carry has left the mantissa
+      rounded = Long.MIN_VALUE;
+      scale++;
+    }
+    if (rounded != 0 && bitLength(rounded) + scale > BITS_MAX) {
+      return new LongDouble(negative, 0, 0, false);
+    }
+    return new LongDouble(negative, rounded, scale, true);
+  }
+
+  /**
+   * Drops the lowest {@code drop} of 128 bits, rounding to nearest, ties to even. Returns the low
+   * half of the result.
+   */
+  private static long halfEven(long high, long low, int drop, boolean more) {
+    long kept = shiftRight(high, low, drop);
+    boolean half = (shiftRight(high, low, drop - 1) & 1) != 0;
+    boolean aboveHalf = more || trailingZeros(high, low) < drop - 1;
+    return half && (aboveHalf || (kept & 1) != 0) ? kept + 1 : kept;
+  }
+
+  /** Shifts 128 bits to the right by any distance, and returns the low half. */
+  private static long shiftRight(long high, long low, int distance) {
+    if (distance < Long.SIZE) {
+      return low >>> distance | high << 1 << (Long.SIZE - 1 - distance);
+    }
+    return distance < 2 * Long.SIZE ? high >>> (distance - Long.SIZE) : 0;
+  }
+
+  private static int trailingZeros(long high, long low) {
+    return Long.numberOfTrailingZeros(low) + (low == 0 ? Long.numberOfTrailingZeros(high) : 0);
+  }
+
+  private static int bitLength(long bits) {
+    return Long.SIZE - Long.numberOfLeadingZeros(bits);
   }
 
   /** The sum; not finite when C yields infinity or NaN. */
@@ -210,9 +251,26 @@ public record LongDouble(boolean negative, long mantissa, int exponent, boolean 
     if (!finite || !other.finite) {
       return finite ? other : this;
     }
-    int scale = Math.min(exponent, other.exponent);
-    BigInteger sum = signed(scale).add(other.signed(scale));
-    return round(sum.signum() < 0, sum.abs(), scale, false);
+    if (mantissa == 0 || other.mantissa == 0) {
+      return mantissa != 0 ? this : other.mantissa != 0 ? other : ZERO;
+    }
+    long a = mantissa << Long.numberOfLeadingZeros(mantissa);
+    long b = other.mantissa << Long.numberOfLeadingZeros(other.mantissa);
+    int top = exponent + bitLength(mantissa);
+    int gap = top - other.exponent - bitLength(other.mantissa);
+    if (gap < 0 || (gap == 0 && Long.compareUnsigned(a, b) < 0)) {
+      return other.plus(this);
+    }
+    // The larger number takes bits 63 to 126. Bit 0 stands for whatever the smaller has below it.
+    long smallHigh = shiftRight(0, b, gap + 1);
+    long smallLow = shiftRight(b, 0, gap + 1) | (trailingZeros(b, 0) <= gap ? 1 : 0);
+    if (negative != other.negative) {
+      smallHigh = smallLow == 0 ? -smallHigh : ~smallHigh;
+      smallLow = -smallLow;
+    }
+    long low = (a << 63) + smallLow;
+    long high = (a >>> 1) + smallHigh + (Long.compareUnsigned(low, smallLow) < 0 ? 1 : 0);
+    return (high | low) == 0 ? ZERO : round(negative, high, low, top - 127, false);
   }
 
   /** Returns this number negated. */
@@ -313,9 +371,9 @@ public record LongDouble(boolean negative, long mantissa, int exponent, boolean 
     }
     long whole = -exponent < Long.SIZE ? mantissa >>> -exponent : 0;
     // The scaled number may exceed 64 bits, but its difference from the scaled whole part does not.
+    long high = Math.unsignedMultiplyHigh(mantissa, FRACTION_SCALE);
     long fraction =
-        halfEven(bits().multiply(POWERS_OF_TEN.getLast()), -exponent, false).longValue()
-            - whole * FRACTION_SCALE;
+        halfEven(high, mantissa * FRACTION_SCALE, -exponent, false) - whole * FRACTION_SCALE;
     whole += fraction / FRACTION_SCALE;
     fraction %= FRACTION_SCALE;
     String sign = negative && (whole | fraction) != 0 ? "-" : "";

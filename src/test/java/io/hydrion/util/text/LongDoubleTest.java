@@ -2,7 +2,11 @@ package io.hydrion.util.text;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
+import java.math.BigDecimal;
+import java.math.RoundingMode;
+import java.util.Random;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -108,6 +112,29 @@ class LongDoubleTest {
     assertThat(number("1.1e4932").plus(number("1.1e4932")).finite()).isFalse();
     assertThat(number("inf").plus(number("-inf")).finite()).isFalse();
     assertThat(number("1").plus(number("-Infinity")).finite()).isFalse();
+  }
+
+  @Test
+  void plus_roundsTheExactSumOnce() {
+    Random random = new Random(TestSeed.get());
+    for (int i = 0; i < 3000; i++) {
+      LongDouble a = draw(random);
+      LongDouble b = draw(random);
+      BigDecimal exact = a.toBigDecimal().add(b.toBigDecimal());
+      LongDouble sum = a.plus(b);
+      assertThat(sum.toBigDecimal())
+          .as("%s + %s", a, b)
+          .isEqualByComparingTo(number(exact.toString()).toBigDecimal());
+      assertThat(new BigDecimal(sum.toFixed()))
+          .isEqualByComparingTo(sum.toBigDecimal().setScale(17, RoundingMode.HALF_EVEN));
+    }
+  }
+
+  /** Long runs of equal bits lead to ties, carries and cancellation. */
+  private static LongDouble draw(Random random) {
+    long run = -1L << random.nextInt(64) >>> random.nextInt(64);
+    long mantissa = random.nextBoolean() ? random.nextLong() : random.nextBoolean() ? run : ~run;
+    return new LongDouble(random.nextBoolean(), mantissa, random.nextInt(-140, 10), true);
   }
 
   private static LongDouble number(String text) {
