@@ -134,7 +134,8 @@ public final class Glob {
         t++;
       } else if (starPattern >= 0) {
         p = starPattern;
-        t = ++starText;
+        starText = nextStart(pattern[p], text, starText + 1, end, ignoresCase);
+        t = starText;
       } else {
         return Outcome.MISMATCH;
       }
@@ -143,6 +144,18 @@ public final class Glob {
       p++;
     }
     return p == patternEnd ? Outcome.MATCH : Outcome.MISMATCH;
+  }
+
+  /** Skips the bytes of a text that cannot match an element which begins with {@code first}. */
+  private static int nextStart(
+      byte first, ByteBuffer text, int from, int end, boolean ignoresCase) {
+    int t = from;
+    if (!isSpecial(first)) {
+      while (t < end && !equal(first, Buffers.get(text, t), ignoresCase)) {
+        t++;
+      }
+    }
+    return t;
   }
 
   /**
