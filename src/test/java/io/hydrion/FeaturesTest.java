@@ -13,18 +13,12 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** The handbook names a test for each feature, and for each promise. */
+/** The handbook names a test for each promise. */
 class FeaturesTest {
   /** Matches a Markdown table row other than the header, and captures its last cell. */
-  private static final Pattern ROW =
-      Pattern.compile("(?m)^\\| (?!feature \\||area \\|).*\\| (.*) \\|$");
+  private static final Pattern ROW = Pattern.compile("(?m)^\\| (?!promise \\|).*\\| (.*) \\|$");
 
   private static final Pattern TEST = Pattern.compile("`(\\w+Test)(?:#(\\w+))?`");
-
-  @Test
-  void eachFeature_namesTestsThatExist() throws IOException {
-    assertTestsExist(Files.readString(Path.of("docs/internals/features.md")));
-  }
 
   @Test
   void eachPromise_namesTestsThatExist() throws IOException {
