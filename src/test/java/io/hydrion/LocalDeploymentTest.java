@@ -190,7 +190,7 @@ class LocalDeploymentTest {
     }
   }
 
-  /** Tests the example in docs/guides/spring.md. */
+  /** Tests the example in the Javadoc of LocalDeployment. */
   @Test
   void embeddedClient_reachesTheNewPrimary() {
     try (var cluster = LocalDeployment.builder().shards(3).replicas(1).start()) {
