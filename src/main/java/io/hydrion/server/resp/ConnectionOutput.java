@@ -1,6 +1,5 @@
 package io.hydrion.server.resp;
 
-import io.hydrion.cluster.ReplicationGroup;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.OutputBufferLimiter;
@@ -13,7 +12,6 @@ import io.hydrion.memory.OwnedBytes;
 import io.hydrion.memory.Span;
 import io.hydrion.protocol.ReplySink;
 import io.hydrion.protocol.spec.CommandSpec;
-import io.hydrion.replication.ReplicaAckTracker;
 import io.hydrion.server.Backend;
 import io.hydrion.server.resp.MessageQueue.Message;
 import io.hydrion.util.Bytes;
@@ -35,9 +33,7 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -49,10 +45,8 @@ import org.slf4j.LoggerFactory;
  */
 final class ConnectionOutput implements ClientOutput, ReplySink {
   /*
-   * Messages from other threads (publish, monitor, a served blocking command) are queued and
-   * written by the connection's own loop, so that they never split a reply. A large one that
-   * other subscribers share stays in the queue, and is copied only as fast as the socket takes it.
-   * Whatever bypasses the queue calls writeMessages first, which copies the rest.
+   * This class has the way of ordinary replies to the socket. The rarer jobs have objects of their
+   * own, which are created at first use, so that most requests never touch their memory.
    *
    * Replies to writes are held until the append log has the changes, and so are all later replies,
    * which must stay in order; commands keep running until HELD_MAX bytes of replies are held.
@@ -64,18 +58,6 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
    * this cycle, or if other output has to follow them.
    */
   private static final Logger LOG = LoggerFactory.getLogger(Connection.class);
-
-  /** A large value is sent in pieces of this size, which stay in the processor's cache. */
-  private static final int PIECE_BYTES = 256 * 1024;
-
-  /**
-   * The memory overhead, in bytes, of a reply chunk that references a stored value instead of
-   * copying it.
-   */
-  private static final int PIECE_OVERHEAD = 256;
-
-  /** Short messages are sent in buffers of up to this size. */
-  private static final int BATCH_BYTES = 16 * 1024;
 
   /**
    * The number of reply bytes that may be buffered, until the flush after the current socket read,
@@ -101,21 +83,11 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   /** How many bytes the socket had taken at the last {@link #checkProgress}. */
   private long checkedSentBytes;
 
-  private final MessageQueue messages;
+  /** Null until the client gets a message. Any thread may create it. */
+  private volatile @Nullable MessageWriter messages;
 
-  /** Most clients never get a message, and this saves their requests a look at the queue. */
-  private volatile boolean hasHadMessages;
-
-  /** Whether messages stay queued until a reply has been put ahead of them. */
-  private volatile boolean holdsMessages;
-
-  private final AtomicBoolean scheduled = new AtomicBoolean();
-
-  /**
-   * The unsent reply bytes that reference stored values. They use no extra memory while those
-   * values remain stored.
-   */
-  private final AtomicLong sharedBytes = new AtomicLong();
+  /** Null until the client gets a large value. */
+  private volatile @Nullable LargeValueWriter largeValues;
 
   /** The append log position that unsent replies wait for, or 0 if none. */
   private long awaited;
@@ -175,7 +147,6 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     this.channel = channel;
     this.connection = connection;
     ServerContext context = backend.context();
-    messages = new MessageQueue(context.clientMemory());
     session = new Session(context.sessions().nextId(), this, addresses, context.clock().millis());
     outputGuard =
         new OutputBufferLimiter(session, context.sessions(), backend.settings(), context.clock());
@@ -219,8 +190,8 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   /** Resumes the work that was waiting for the socket to become writable. */
   void onWritable() {
-    if (messages.peek() != null) {
-      scheduleMessages();
+    if (hasQueuedMessages()) {
+      messages().schedule();
     }
     Runnable task = onDrained;
     if (task != null) {
@@ -232,8 +203,9 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   /** Discards all unsent output after the channel has closed. */
   void clear() {
     assert channel.eventLoop().inEventLoop();
-    holdsMessages = false;
-    writeMessages();
+    if (messages != null) {
+      messages.clear();
+    }
     if (order != null) {
       order.clear();
     }
@@ -256,30 +228,13 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
       return false;
     }
     write(bytes, length);
-    int valueLength = value.remaining();
-    boolean isShared = span != null && SpanByteBuf.canWrap(span);
-    for (int done = 0; done < valueLength && !session.isCutOff(); done += PIECE_BYTES) {
-      ByteBuffer range = value.slice(done, Math.min(PIECE_BYTES, valueLength - done));
-      ByteBuf piece =
-          span != null && isShared
-              ? share(span, range)
-              : channel.alloc().directBuffer(range.remaining()).writeBytes(range);
-      if ((!isShared && done + PIECE_BYTES < valueLength) || isExpecting()) {
-        write(piece, channel.voidPromise());
-      } else {
-        // Only enqueue this chunk. The output buffer limit is checked, and the output flushed, when
-        // the bulk string's trailing CRLF is written.
-        enqueue(piece, channel.voidPromise());
-      }
+    long total = (long) length + value.remaining();
+    if (largeValues == null) {
+      largeValues = new LargeValueWriter(this, channel);
     }
-    countReplies((long) length + valueLength);
+    largeValues.write(value, span);
+    countReplies(total);
     return true;
-  }
-
-  private ByteBuf share(Span span, ByteBuffer range) {
-    long bytes = range.remaining() - PIECE_OVERHEAD;
-    sharedBytes.addAndGet(bytes);
-    return new SpanByteBuf(span, range, () -> sharedBytes.addAndGet(-bytes));
   }
 
   private void countReplies(long bytes) {
@@ -312,7 +267,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   }
 
   /** Copies output into the loop's reply buffer. Returns false if it needs a buffer of its own. */
-  private boolean tryStage(byte[] bytes, int length) {
+  boolean tryStage(byte[] bytes, int length) {
     if (socket == null || isExpecting() || length > UNCOUNTED_MAX - stagedBytes) {
       return false;
     }
@@ -326,7 +281,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     stagedBytes += length;
     countOutput(length);
     requestFlush();
-    if (outputGuard.cutsOff(stagedBytes + (hasHadMessages ? messages.bytes() : 0))) {
+    if (outputGuard.cutsOff(stagedBytes + messageBytes())) {
       execute(channel::close);
     }
     return true;
@@ -366,8 +321,9 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     session.activity().outputBytes += bytes;
   }
 
-  private void write(ByteBuf buffer, ChannelPromise promise, @Nullable PendingReplies pending) {
-    if (pending == null || confirmations().isConfirmed(pending)) {
+  /** Writes output that must wait for the replicas' confirmation, unless that is null. */
+  void write(ByteBuf buffer, ChannelPromise promise, @Nullable PendingReplies pending) {
+    if (pending == null || backend.replication().ackTracker().isConfirmed(pending)) {
       write(buffer, promise);
     } else {
       order().hold(buffer, promise, pending);
@@ -393,61 +349,17 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     dropHeld();
   }
 
-  private ReplicaAckTracker confirmations() {
-    return backend.replication().ackTracker();
-  }
-
   private ReplyQueue order() {
     ReplyQueue current = order;
     if (current == null) {
-      current = new ReplyQueue();
+      current = new ReplyQueue(backend, connection, this, channel);
       order = current;
     }
     return current;
   }
 
-  /** Requests the replicas' confirmation of the writes that the latest replies depend on. */
-  private void awaitReplicas() {
-    PendingReplies newest = order == null ? null : order.takeHeld();
-    if (newest != null) {
-      confirmations()
-          .await(newest, isConfirmed -> execute(() -> confirm(newest.offset(), isConfirmed)));
-    }
-  }
-
-  private void confirm(long offset, boolean isConfirmed) {
-    assert channel.eventLoop().inEventLoop();
-    ReplyQueue current = order;
-    ReplicationGroup group = isConfirmed ? null : backend.group().get();
-    if (group != null && group.cutsOffUnconfirmed(session)) {
-      return;
-    }
-    if (current != null && channel.isActive()) {
-      if (current.confirm(offset, isConfirmed, this::writeNow)) {
-        markActive();
-        flushLater();
-        connection.resumeStalled();
-      } else {
-        dropHeld();
-      }
-    }
-  }
-
-  /** Returns a promise that runs the callback, if any, once a message has been sent. */
-  private ChannelPromise promise(@Nullable Runnable sent) {
-    return sent == null
-        ? channel.voidPromise()
-        : channel
-            .newPromise()
-            .addListener(
-                done -> {
-                  if (done.isSuccess()) {
-                    sent.run();
-                  }
-                });
-  }
-
-  private void write(ByteBuf buffer, ChannelPromise promise) {
+  /** Writes output behind the replies that are still expected. */
+  void write(ByteBuf buffer, ChannelPromise promise) {
     if (order != null && !order.isEmpty()) {
       order.add(buffer, promise);
       checkOutput(pendingBytes());
@@ -456,7 +368,8 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     }
   }
 
-  private void enqueue(ByteBuf buffer, ChannelPromise promise) {
+  /** Adds output to Netty's queue, without checking the output buffer limit. */
+  void enqueue(ByteBuf buffer, ChannelPromise promise) {
     assert channel.eventLoop().inEventLoop();
     enqueueStaged();
     countOutput(buffer.readableBytes());
@@ -464,7 +377,8 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     channel.write(buffer, promise);
   }
 
-  private void writeNow(ByteBuf buffer, ChannelPromise promise) {
+  /** Writes output that waits for no other reply. */
+  void writeNow(ByteBuf buffer, ChannelPromise promise) {
     enqueue(buffer, promise);
     long waiting = pendingBytes();
     checkOutput(waiting);
@@ -488,28 +402,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     // Pass on the buffered replies of earlier commands first, so that they precede the placeholder
     // for this reply.
     loop.worker.out().drain();
-    ReplyQueue.Item item = current.reserve(channel.voidPromise());
-    return reply -> {
-      if (channel.eventLoop().inEventLoop()) {
-        fill(item, reply);
-      } else {
-        execute(() -> fill(item, reply));
-      }
-    };
-  }
-
-  /** Sends a reply that has come from another node, and those that had to wait for it. */
-  private void fill(ReplyQueue.Item item, OwnedBytes reply) {
-    assert channel.eventLoop().inEventLoop();
-    ReplyQueue current = order;
-    if (current != null && channel.isActive()) {
-      current.fill(item, wrap(reply), this::writeNow);
-      markActive();
-      flushLater();
-      if (current.isEmpty()) {
-        connection.closeIfEnded();
-      }
-    }
+    return current.reserve();
   }
 
   /** Whether replies are still to come from other nodes, or wait for replicas. */
@@ -570,11 +463,11 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
       return; // the client is about to be closed and gets no more output
     }
     if (awaitsCommit) {
-      awaited = Math.max(awaited, loop.worker.appender().position());
+      awaitLog(loop.worker.appender().position());
       awaitsCommit = false;
     }
     if (order != null && order.isHeld()) {
-      awaitReplicas();
+      order.awaitReplicas();
       connection.stall();
     }
     if (awaited != 0 && loop.isAcknowledged(this, awaited, loop.eventLoop)) {
@@ -620,6 +513,11 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     }
   }
 
+  /** Holds the unsent output until the append log has reached a position. */
+  void awaitLog(long position) {
+    awaited = Math.max(awaited, position);
+  }
+
   /** Whether {@link #flush} is holding back the latest replies instead of sending them. */
   boolean isHeld() {
     return awaited != 0 || awaitsCommit || isFlushDeferred;
@@ -656,7 +554,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   /**
    * Closes the client if its unsent replies exceed the client-output-buffer-limit for its class.
    */
-  private void checkOutput() {
+  void checkOutput() {
     checkOutput(pendingBytes());
   }
 
@@ -710,7 +608,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   @Override
   public boolean hasQueuedMessages() {
-    return messages.peek() != null;
+    return messages != null && messages.queue().peek() != null;
   }
 
   @Override
@@ -744,152 +642,52 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     if (tracking != null) {
       tracking.beforeMessage();
     }
-    send(new Message(bytes, wanted, ReplyBarrier.NONE, null));
+    messages().send(new Message(bytes, wanted, ReplyBarrier.NONE, null));
   }
 
   @Override
   public void send(byte[] bytes, BooleanSupplier wanted, Runnable sent) {
-    send(new Message(OwnedBytes.wrap(bytes), wanted, ReplyBarrier.NONE, sent));
+    messages().send(new Message(OwnedBytes.wrap(bytes), wanted, ReplyBarrier.NONE, sent));
   }
 
   @Override
   public void reply(OwnedBytes bytes, ReplyBarrier barrier) {
-    Message reply = new Message(bytes, () -> true, barrier, null);
-    if (holdsMessages) {
-      messages.addFirst(reply);
-      releaseMessages();
-    } else {
-      send(reply);
-    }
+    messages().reply(new Message(bytes, () -> true, barrier, null));
   }
 
   @Override
   public void holdMessages() {
-    assert channel.eventLoop().inEventLoop() && messages.offset() == 0;
-    hasHadMessages = true;
-    holdsMessages = true;
+    messages().hold();
   }
 
-  private void releaseMessages() {
-    holdsMessages = false;
-    scheduleMessages();
+  private MessageWriter messages() {
+    MessageWriter current = messages;
+    return current != null ? current : createMessages();
   }
 
-  private void send(Message message) {
-    if (messages.wouldGrow(message)) {
-      backend.context().clientMemory().closeIfFlooded(session);
+  private synchronized MessageWriter createMessages() {
+    if (messages == null) {
+      messages = new MessageWriter(this, channel, backend.context().clientMemory());
     }
-    if (session.isCutOff()) {
-      message.bytes().release();
-      return;
-    }
-    if (!hasHadMessages) {
-      hasHadMessages = true;
-    }
-    messages.add(message);
-    scheduleMessages();
+    return messages;
   }
 
-  private void scheduleMessages() {
-    if (scheduled.compareAndSet(false, true)) {
-      execute(this::sendMessages);
-    }
-  }
-
-  private void sendMessages() {
-    if (!channel.eventLoop().inEventLoop()) {
-      execute(this::sendMessages); // the connection has moved to another loop meanwhile
-      return;
-    }
-    scheduled.set(false);
-    writeMessages(true);
-    flush();
-  }
-
+  /** Writes the queued messages, which must precede any other output. */
   void writeMessages() {
-    if (hasHadMessages) {
-      writeMessages(false);
+    if (messages != null) {
+      messages.writeAll();
     }
   }
 
-  /**
-   * Writes the messages queued so far, combining short ones in one buffer. Messages that arrive
-   * meanwhile are left for a later call, so that a fast publisher cannot monopolize the event loop.
-   *
-   * @param mayWait whether a message shared with other subscribers may stay queued until the socket
-   *     is writable
-   */
-  private void writeMessages(boolean mayWait) {
-    if (holdsMessages) {
-      checkOutput();
-      return;
-    }
-    ByteBuf batch = null;
-    long left = messages.bytes();
-    // A write may run listeners that re-enter this method, so peek at the queue again after each
-    // write.
-    for (Message message; left >= 0 && (message = messages.peek()) != null; ) {
-      int length = message.bytes().length();
-      int written = messages.offset();
-      if (!channel.isActive()
-          || session.isCutOff()
-          || (written == 0 && !message.wanted().getAsBoolean())) {
-        left -= length;
-        messages.remove().release();
-        continue;
-      }
-      awaited = Math.max(awaited, message.barrier().logPosition());
-      boolean isPlain = message.sent() == null && message.barrier().replicas() == null;
-      if (batch != null && (!isPlain || length > batch.writableBytes())) {
-        write(batch, channel.voidPromise());
-        batch = null;
-        continue;
-      }
-      if (mayWait && batch == null && !isExpecting() && message.bytes().owners() > 1) {
-        if (!channel.isWritable() && !messages.isLong()) {
-          checkOutput();
-          // Flush now and continue if the socket accepts more. Sending only one chunk per event
-          // loop cycle would make the subscriber fall behind publishers.
-          flush();
-          if (channel.isWritable()) {
-            continue;
-          }
-          return;
-        }
-        ByteBuf piece = channel.isWritable() ? messages.takePiece(channel.alloc()) : null;
-        if (piece != null) {
-          write(piece, channel.voidPromise());
-          continue;
-        }
-      }
-      left -= length;
-      OwnedBytes bytes = messages.remove();
-      if (batch == null && isPlain && length < BATCH_BYTES / 2) {
-        if (tryStage(bytes.array(), length)) {
-          bytes.release();
-          continue;
-        } else if (left > 0) {
-          batch = channel.alloc().directBuffer((int) Math.min(BATCH_BYTES, length + left));
-        }
-      }
-      if (batch != null) {
-        batch.writeBytes(bytes.array(), 0, length);
-        bytes.release();
-      } else {
-        write(
-            wrap(bytes).skipBytes(written), promise(message.sent()), message.barrier().replicas());
-      }
-    }
-    if (batch != null) {
-      write(batch, channel.voidPromise());
-    }
+  private long messageBytes() {
+    return messages == null ? 0 : messages.queue().bytes();
   }
 
   /**
    * Wraps bytes in a Netty buffer with no spare capacity, because TLS could otherwise append to an
    * array that may be shared.
    */
-  private static ByteBuf wrap(OwnedBytes bytes) {
+  static ByteBuf wrap(OwnedBytes bytes) {
     return new UnpooledHeapByteBuf(
         UnpooledByteBufAllocator.DEFAULT, bytes.array(), bytes.array().length) {
       @Override
@@ -935,8 +733,8 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   public void resume() {
     execute(
         () -> {
-          if (holdsMessages) {
-            releaseMessages(); // there was no reply, as with CLIENT REPLY OFF
+          if (messages != null) {
+            messages.release();
           }
           if (session.resume(backend.context().clock().millis())) {
             connection.resume();
@@ -952,10 +750,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   @Override
   public long pendingBytes() {
     ReplyQueue waiting = order;
-    return stagedBytes
-        + enqueuedBytes()
-        + messages.bytes()
-        + (waiting == null ? 0 : waiting.bytes());
+    return stagedBytes + enqueuedBytes() + messageBytes() + (waiting == null ? 0 : waiting.bytes());
   }
 
   @Override
@@ -973,18 +768,20 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   @Override
   public boolean isAccountedFor() {
-    return !hasEnqueued && !hasHadMessages && order == null;
+    return !hasEnqueued && messages == null && order == null;
   }
 
   @Override
   public long chargedBytes() {
-    return Math.max(0, pendingBytes() - messages.bytesOfOthers() - sharedBytes.get());
+    long pending = pendingBytes();
+    long ofOthers = messages == null ? 0 : messages.queue().bytesOfOthers();
+    return Math.max(0, pending - ofOthers - (largeValues == null ? 0 : largeValues.sharedBytes()));
   }
 
   @Override
   public int pendingPieces() {
     ChannelOutboundBuffer buffer = channel.unsafe().outboundBuffer();
-    return (buffer == null ? 0 : buffer.size()) + messages.size();
+    return (buffer == null ? 0 : buffer.size()) + (messages == null ? 0 : messages.queue().size());
   }
 
   @Override

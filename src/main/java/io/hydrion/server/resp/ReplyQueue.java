@@ -1,14 +1,18 @@
 package io.hydrion.server.resp;
 
+import io.hydrion.cluster.ReplicationGroup;
+import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.PendingReplies;
 import io.hydrion.memory.Heap;
+import io.hydrion.memory.OwnedBytes;
+import io.hydrion.server.Backend;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
 import io.netty.channel.ChannelPromise;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,7 +27,7 @@ final class ReplyQueue {
   private static final int PLACES_MAX = 1024;
 
   /** A reply, or a placeholder for a reply that has not arrived yet. */
-  static final class Item {
+  private static final class Item {
     private @Nullable ByteBuf reply;
     private final ChannelPromise promise;
 
@@ -36,6 +40,10 @@ final class ReplyQueue {
     }
   }
 
+  private final Backend backend;
+  private final Connection connection;
+  private final ConnectionOutput output;
+  private final Channel channel;
   private final Deque<Item> items = new ArrayDeque<>();
   private int places;
 
@@ -45,10 +53,19 @@ final class ReplyQueue {
   /** The combined replica confirmation that all queued replies wait for, or null if none. */
   private @Nullable PendingReplies awaited;
 
-  /** Whether replies that wait for replicas have been added since the last {@link #takeHeld}. */
+  /**
+   * Whether replies that wait for replicas have been added since the last {@link #awaitReplicas}.
+   */
   private boolean isNewlyHeld;
 
   private volatile long bytes;
+
+  ReplyQueue(Backend backend, Connection connection, ConnectionOutput output, Channel channel) {
+    this.backend = backend;
+    this.connection = connection;
+    this.output = output;
+    this.channel = channel;
+  }
 
   boolean isEmpty() {
     return items.isEmpty();
@@ -68,11 +85,32 @@ final class ReplyQueue {
     return bytes;
   }
 
-  Item reserve(ChannelPromise promise) {
-    Item item = new Item(null, promise);
+  /** Adds a placeholder for a reply that will come from another node. */
+  ClientOutput.Slot reserve() {
+    Item item = new Item(null, channel.voidPromise());
     items.add(item);
     places++;
-    return item;
+    return reply -> {
+      if (channel.eventLoop().inEventLoop()) {
+        fill(item, reply);
+      } else {
+        output.execute(() -> fill(item, reply));
+      }
+    };
+  }
+
+  /** Sends a reply that has come from another node, and those that had to wait for it. */
+  private void fill(Item item, OwnedBytes reply) {
+    assert channel.eventLoop().inEventLoop();
+    if (channel.isActive()) {
+      count(reply.length());
+      item.reply = ConnectionOutput.wrap(reply);
+      places--;
+      sendReady();
+      if (isEmpty()) {
+        connection.closeIfEnded();
+      }
+    }
   }
 
   void add(ByteBuf reply, ChannelPromise promise) {
@@ -98,25 +136,41 @@ final class ReplyQueue {
     isNewlyHeld = true;
   }
 
-  /**
-   * Returns the replica confirmation that all queued replies wait for, or null if nothing was added
-   * since the last call.
-   */
-  @Nullable PendingReplies takeHeld() {
-    PendingReplies taken = isNewlyHeld ? awaited : null;
+  /** Requests the replicas' confirmation of the writes that the latest replies depend on. */
+  void awaitReplicas() {
+    PendingReplies newest = isNewlyHeld ? awaited : null;
     isNewlyHeld = false;
-    return taken;
+    if (newest != null) {
+      backend
+          .replication()
+          .ackTracker()
+          .await(
+              newest, isConfirmed -> output.execute(() -> confirm(newest.offset(), isConfirmed)));
+    }
+  }
+
+  private void confirm(long offset, boolean isConfirmed) {
+    assert channel.eventLoop().inEventLoop();
+    ReplicationGroup group = isConfirmed ? null : backend.group().get();
+    if ((group != null && group.cutsOffUnconfirmed(output.session())) || !channel.isActive()) {
+      return;
+    }
+    if (endWait(offset, isConfirmed)) {
+      sendReady();
+      connection.resumeStalled();
+    } else {
+      output.dropHeld();
+    }
   }
 
   /**
-   * Ends the wait for replicas for all replies up to a replication offset, and passes on the
-   * replies that are now ready.
+   * Ends the wait for replicas for all replies up to a replication offset.
    *
    * @param isConfirmed whether the replicas confirmed; if not, the replies are replaced by errors
    * @return false if a reply could not be replaced by an error, because it was partly sent or the
    *     heap is full
    */
-  boolean confirm(long offset, boolean isConfirmed, BiConsumer<ByteBuf, ChannelPromise> to) {
+  private boolean endWait(long offset, boolean isConfirmed) {
     for (Item item : items) {
       PendingReplies why = item.pendingReplies;
       ByteBuf replies = item.reply;
@@ -144,28 +198,22 @@ final class ReplyQueue {
     if (held == 0) {
       awaited = null;
     }
-    drainTo(to);
     return true;
   }
 
-  /** Fills a placeholder with its reply, and passes on all replies that are now ready. */
-  void fill(Item item, ByteBuf reply, BiConsumer<ByteBuf, ChannelPromise> to) {
-    item.reply = reply;
-    places--;
-    count(reply.readableBytes());
-    drainTo(to);
-  }
-
-  private void drainTo(BiConsumer<ByteBuf, ChannelPromise> to) {
+  /** Sends the replies up to the first one that still waits. */
+  private void sendReady() {
     for (Item next; (next = items.peek()) != null; ) {
       ByteBuf ready = next.reply;
       if (ready == null || next.pendingReplies != null) {
-        return;
+        break;
       }
       items.remove();
       count(-ready.readableBytes());
-      to.accept(ready, next.promise);
+      output.writeNow(ready, next.promise);
     }
+    output.markActive();
+    output.flushLater();
   }
 
   // The non-atomic update of the volatile byte count is safe, because only the event loop writes
