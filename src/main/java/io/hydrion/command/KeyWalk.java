@@ -253,7 +253,7 @@ public final class KeyWalk {
       long until = reader.work + STEP;
       int slotWork = cluster != null && reader.wantsWholeSlots() ? SLOT_WORK_MAX : 0;
       ColdKeys cold = partition != null ? partition.cold() : null;
-      boolean readsDisk = cold != null && cold.absent() > 0;
+      boolean readsDisk = cold != null && cold.absent().count() > 0;
       int bucketWork = readsDisk ? DISK_READ : 1;
       BooleanSupplier wantsMore =
           () -> {

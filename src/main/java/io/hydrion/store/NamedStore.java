@@ -399,7 +399,7 @@ public final class NamedStore implements EvictionPolicy.Store {
 
   /** Whether some of this store's keys are only on disk. */
   public boolean hasAbsentKeys() {
-    return sumCold(ColdKeys::absent) > 0;
+    return sumCold(cold -> cold.absent().count()) > 0;
   }
 
   /** Whether the store's policy may evict some of the keys that are only on disk. */
@@ -407,8 +407,8 @@ public final class NamedStore implements EvictionPolicy.Store {
     boolean volatileOnly = keyspace.stores().policy(database).scope() != EvictionPolicy.Scope.ALL;
     return sumCold(
             cold ->
-                (volatileOnly ? cold.absentExpiring() : cold.absent())
-                    - cold.absentBlessed.total(volatileOnly))
+                (volatileOnly ? cold.absent().expiring() : cold.absent().count())
+                    - cold.absent().blessed.total(volatileOnly))
         > 0;
   }
 
@@ -420,7 +420,7 @@ public final class NamedStore implements EvictionPolicy.Store {
   /** The number of a partition's records that could free memory by moving to disk. */
   private static long demotable(Partition of, StoreOptions.Engine engine) {
     ColdKeys cold = of.cold();
-    return cold != null ? cold.demotable(engine) : of.size();
+    return cold != null ? cold.demoter().demotable(engine) : of.size();
   }
 
   /**
@@ -490,7 +490,7 @@ public final class NamedStore implements EvictionPolicy.Store {
       }
       ColdKeys cold = partition.cold(tier);
       long before = partition.memory() + cold.cleanBytes();
-      return cold.demoteSome(how)
+      return cold.demoter().demoteSome(how)
           ? Math.max(1, before - partition.memory() - cold.cleanBytes())
           : 0;
     } finally {

@@ -133,7 +133,7 @@ public final class Partition {
   /** The number of keys, including expired ones that have not been removed yet. */
   public int size() {
     ColdKeys disk = cold;
-    return size + (disk != null ? disk.absent() : 0);
+    return size + (disk != null ? disk.absent().count() : 0);
   }
 
   /**
@@ -153,14 +153,14 @@ public final class Partition {
   public int blessed(boolean volatileOnly) {
     ColdKeys disk = cold;
     return blessed.total(volatileOnly)
-        + (disk != null ? disk.absentBlessed.total(volatileOnly) : 0);
+        + (disk != null ? disk.absent().blessed.total(volatileOnly) : 0);
   }
 
   /** The number of blessed keys in a slot. */
   public int blessedInSlot(int slot) {
     ColdKeys disk = cold;
     return blessed.inSlot(slot, false)
-        + (disk != null ? disk.absentBlessed.inSlot(slot, false) : 0);
+        + (disk != null ? disk.absent().blessed.inSlot(slot, false) : 0);
   }
 
   /**
@@ -228,19 +228,19 @@ public final class Partition {
   /** How many keys have an expiry. */
   public int expiring() {
     ColdKeys disk = cold;
-    return expiries.size() + (disk != null ? disk.absentExpiring() : 0);
+    return expiries.size() + (disk != null ? disk.absent().expiring() : 0);
   }
 
   /** How many hashes have fields with an expiry. */
   public int fieldExpiring() {
     ColdKeys disk = cold;
-    return fieldExpiries.size() + (disk != null ? disk.absentFieldExpiring() : 0);
+    return fieldExpiries.size() + (disk != null ? disk.absent().fieldExpiring() : 0);
   }
 
   /** The number of values whose format requires Redis 8.8 or later. */
   public int redis88Values() {
     ColdKeys disk = cold;
-    return redis88Values + (disk != null ? disk.absentRequiringRedis88() : 0);
+    return redis88Values + (disk != null ? disk.absent().requiringRedis88() : 0);
   }
 
   /** Returns false if no stream in this partition has ever had a consumer. */
@@ -971,6 +971,6 @@ public final class Partition {
   /** The number of keys in a slot. */
   public int slotSize(int slot) {
     ColdKeys disk = cold;
-    return keys.size(slot & slotMask) + (disk != null ? disk.absent(slot) : 0);
+    return keys.size(slot & slotMask) + (disk != null ? disk.absent().inSlot(slot) : 0);
   }
 }

@@ -75,16 +75,18 @@ public final class PartitionScanner {
     assert shard.isHeld();
     int local = slot & slotMask;
     ColdKeys disk = partition.cold();
-    if (disk == null || disk.absent(slot) == 0) {
+    if (disk == null || disk.absent().inSlot(slot) == 0) {
       return keys.scan(local, cursor, visiting);
     }
     // A scan bucket covers the same hash range in memory and on disk, so a key that moves between
     // them is not missed.
-    int buckets = Math.max(1, Math.max(disk.absent(slot), keys.size(local)) / KEYS_PER_DISK_BUCKET);
+    int buckets =
+        Math.max(1, Math.max(disk.absent().inSlot(slot), keys.size(local)) / KEYS_PER_DISK_BUCKET);
     int mask = Integer.highestOneBit(buckets) - 1;
     long from = Integer.toUnsignedLong(Integer.reverse((int) cursor & mask));
     keys.scan(local, cursor, mask, visiting);
-    disk.scanAbsent(slot, from, from + TierKey.ORDERS / (mask + 1), stub -> visit(visitor, stub));
+    disk.absent()
+        .scan(slot, from, from + TierKey.ORDERS / (mask + 1), stub -> visit(visitor, stub));
     return KeyIndex.next(cursor, mask);
   }
 
@@ -137,7 +139,7 @@ public final class PartitionScanner {
                 new Entry()
                     .key(
                         entry.keyBytes(), entry.keyOffset, entry.keyLength, entry.slot, entry.hash))
-        ? requireNonNull(partition.cold()).readAccess(entry)
+        ? requireNonNull(partition.cold()).entries().readAccess(entry)
         : entry.access();
   }
 
@@ -171,8 +173,8 @@ public final class PartitionScanner {
     assert shard.isHeld();
     keys.forEach(slot & slotMask, element -> visitor.visit(partition.load(entry, slot, element)));
     ColdKeys disk = partition.cold();
-    if (disk != null && disk.absent(slot) > 0) {
-      disk.scanAbsent(slot, 0, TierKey.ORDERS, stub -> visit(visitor, stub));
+    if (disk != null && disk.absent().inSlot(slot) > 0) {
+      disk.absent().scan(slot, 0, TierKey.ORDERS, stub -> visit(visitor, stub));
     }
   }
 
@@ -185,9 +187,9 @@ public final class PartitionScanner {
   public boolean random(Entry entry, RandomGenerator random) {
     ColdKeys disk = partition.cold();
     if (disk != null
-        && disk.absent() > 0
+        && disk.absent().count() > 0
         && random.nextInt(partition.size()) >= partition.inMemory(false)) {
-      disk.random(entry, random);
+      disk.absent().random(entry, random);
       return true;
     }
     return random(entry, random, false);

@@ -608,7 +608,7 @@ public final class Stores {
    * holds the shard's lock.
    */
   public boolean demoteAll(Partition partition, ColdKeys.Demotion how) {
-    return partition.cold(openTier()).demoteAll(how) == 0;
+    return partition.cold(openTier()).demoter().demoteAll(how) == 0;
   }
 
   /** Records that keys are copied or moved between two databases. */

@@ -293,7 +293,7 @@ public final class StoreCommands {
     try {
       Partition partition = shard.partition(database);
       ColdKeys cold = partition != null ? partition.cold() : null;
-      boolean mayHave = cold != null && cold.mayBeAbsent(key);
+      boolean mayHave = cold != null && cold.absent().mayContain(key);
       out.integer(mayHave ? 1 : 0);
     } finally {
       request.locks().endStep(shard.index());

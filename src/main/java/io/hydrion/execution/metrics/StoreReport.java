@@ -91,12 +91,12 @@ public final class StoreReport {
       addTier(store, fields);
     }
     if (options.engine() == StoreOptions.Engine.DISK || store.hasAbsentKeys()) {
-      fields.put("filter_keys", store.sumCold(ColdKeys::absent));
-      fields.put("filter_capacity", store.sumCold(cold -> cold.filter().capacity()));
-      fields.put("filter_bytes", store.sumCold(cold -> cold.filter().bytes()));
+      fields.put("filter_keys", store.sumCold(cold -> cold.absent().count()));
+      fields.put("filter_capacity", store.sumCold(cold -> cold.absent().filter().capacity()));
+      fields.put("filter_bytes", store.sumCold(cold -> cold.absent().filter().bytes()));
       fields.put(
           "filter_false_positives_per_million",
-          store.sumCold(cold -> cold.filter().falsePositivesPerMillion())
+          store.sumCold(cold -> cold.absent().filter().falsePositivesPerMillion())
               / Math.max(1, store.sumCold(cold -> 1)));
     }
     store

@@ -347,13 +347,13 @@ public final class TierDirectory implements AutoCloseable {
       Partition partition = shard.partition(database);
       ColdKeys cold = partition != null ? partition.cold() : null;
       if (cold != null) {
-        to.add(database + " " + i + " " + cold.id() + " " + cold.keep());
+        to.add(database + " " + i + " " + cold.entries().id() + " " + cold.entries().keep());
       }
     }
   }
 
   private synchronized void write(List<String> partitions) throws IOException {
-    stores.forEachCold((database, cold) -> cold.dropUnlessKept());
+    stores.forEachCold((database, cold) -> cold.entries().dropUnlessKept());
     isClosed = true;
     if (closeEngine()) {
       String text =

@@ -316,7 +316,7 @@ public final class Tiering implements AutoCloseable {
     if (!expiry.isActive() || database >= stores.capacity()) {
       return true;
     }
-    List<byte[]> due = cold.takeDue(worker.nowMillis(), EXPIRED_PER_STEP);
+    List<byte[]> due = cold.expiry().takeDue(worker.nowMillis(), EXPIRED_PER_STEP);
     boolean[] isDone = {true};
     int seen = 0;
     try {
@@ -339,7 +339,7 @@ public final class Tiering implements AutoCloseable {
       }
     } finally {
       if (!isDone[0] || seen < due.size()) {
-        cold.expectDueAt(0);
+        cold.expiry().expectDueAt(0);
       }
     }
     return due.isEmpty();

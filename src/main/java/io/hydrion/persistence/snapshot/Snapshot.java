@@ -7,6 +7,7 @@ import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
 import io.hydrion.persistence.rdb.RdbKeyWriter;
 import io.hydrion.persistence.rdb.RdbWriter;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
+import io.hydrion.store.ColdEntries;
 import io.hydrion.store.ColdKeys;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
@@ -129,7 +130,7 @@ public final class Snapshot {
   /**
    * The keys of a partition that were in the disk tier when the snapshot began, and their count.
    */
-  private record ColdPart(Shard shard, int database, ColdKeys keys, int count) {}
+  private record ColdPart(Shard shard, int database, ColdEntries keys, int count) {}
 
   private final List<ColdPart> coldParts = new ArrayList<>();
   private DiskTier.@Nullable View disk;
@@ -227,7 +228,7 @@ public final class Snapshot {
           needed = Math.max(needed, RdbWriter.versionFor(partition));
           ColdKeys cold = partition.cold();
           if (cold != null && cold.onDisk() > 0) {
-            coldParts.add(new ColdPart(part.shard, db, cold, cold.onDisk()));
+            coldParts.add(new ColdPart(part.shard, db, cold.entries(), cold.onDisk()));
           }
         }
       }
