@@ -1,11 +1,11 @@
 package io.hydrion.persistence.rdb;
 
 import com.github.luben.zstd.ZstdInputStreamNoFinalizer;
-import io.hydrion.persistence.rdb.encoding.Lz4FrameInput;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.OptionalDependency;
 import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.Lz4FrameInput;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;

@@ -20,6 +20,7 @@ import io.hydrion.module.table.encoding.SegmentCodec;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.OptionalDependency;
 import io.hydrion.util.io.FormatVersion;
+import io.hydrion.util.io.Lz4FrameInput;
 import io.hydrion.util.io.NewerFormatException;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -46,7 +47,7 @@ public enum Codec {
 
     @Override
     void decode(byte[] from, Output to, Packer packer) throws IOException {
-      Lz4Frames.decode(from, to);
+      to.copy(new Lz4FrameInput(new ByteArrayInputStream(from)));
     }
   },
   ZSTD {
