@@ -1,6 +1,7 @@
 package io.hydrion.cluster;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.cluster.topology.ClusterVersions;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.SharedLibraries;
 import io.hydrion.cluster.topology.Topology;
@@ -152,7 +153,7 @@ public final class ClusterLibraries {
   private boolean needsFirstList() {
     Topology topology = cluster.view().topology();
     return functions.count() > 0
-        && topology.version() >= SharedLibraries.VERSION
+        && topology.version() >= ClusterVersions.SECOND
         && SharedLibraries.revision(topology.shared()).isEmpty()
         && cluster.isUp();
   }
@@ -268,7 +269,7 @@ public final class ClusterLibraries {
 
     @Override
     public TopologyChange.@Nullable Share plan(Topology topology, String token) {
-      if (topology.version() < SharedLibraries.VERSION) {
+      if (topology.version() < ClusterVersions.SECOND) {
         throw new CommandError(
             "ERR Functions cannot be changed until all nodes have been upgraded");
       }

@@ -22,11 +22,6 @@ import org.jspecify.annotations.Nullable;
  *     whose entries override any configuration
  */
 record SharedSetting(String token, @Nullable String value, @Nullable List<String> replaced) {
-  /**
-   * The first cluster version with these entries. Before, a directive's name had the bare value.
-   */
-  static final int VERSION = 2;
-
   private static final String PREFIX = "setting ";
 
   static String key(Directive<?> directive) {

@@ -7,6 +7,7 @@ import static io.hydrion.config.Directives.REQUIREPASS;
 import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
+import io.hydrion.cluster.topology.ClusterVersions;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
@@ -132,7 +133,7 @@ public final class SharedSettings {
   }
 
   private boolean hasOldNodes() {
-    return cluster.quorum().lastKnown().version() < SharedSetting.VERSION;
+    return cluster.quorum().lastKnown().version() < ClusterVersions.SECOND;
   }
 
   /**

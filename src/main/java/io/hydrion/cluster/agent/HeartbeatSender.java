@@ -82,7 +82,7 @@ final class HeartbeatSender {
         this::heartbeat,
         it != null && it.refusesWrites(),
         ownProblems(),
-        it != null && state.topology().version() > ClusterVersions.FIRST ? it.settings() : null,
+        it != null && state.topology().version() >= ClusterVersions.SECOND ? it.settings() : null,
         now,
         state.leaseMillis() / 3,
         verdict -> {

@@ -8,7 +8,20 @@ public record ClusterVersions(int oldest, int newest) {
   /** The version of a cluster that has never been upgraded. */
   public static final int FIRST = 1;
 
-  public static final ClusterVersions OF_THIS_BUILD = new ClusterVersions(FIRST, 2);
+  /**
+   * The version from which:
+   *
+   * <ul>
+   *   <li>the topology lists the function libraries;
+   *   <li>a shared setting is more than a bare value, and heartbeats carry a node's settings;
+   *   <li>a node drops its earlier copy of the event streams that it takes;
+   *   <li>all nodes read version 2 of the table format, know the option STRICT for loading a table,
+   *       and can watch keys for a query.
+   * </ul>
+   */
+  public static final int SECOND = 2;
+
+  public static final ClusterVersions OF_THIS_BUILD = new ClusterVersions(FIRST, SECOND);
 
   public ClusterVersions {
     if (oldest < FIRST || newest < oldest) {

@@ -14,9 +14,6 @@ import java.util.TreeSet;
  * @param revision a token that each change replaces; empty if there has been none
  */
 public record SharedLibraries(Map<String, String> digests, String revision) {
-  /** The cluster version from which on the topology has the list. */
-  public static final int VERSION = 2;
-
   /** The prefix of a library's key, followed by its name. An empty value removes the entry. */
   static final String ENTRY = "library ";
 

@@ -3,6 +3,7 @@ package io.hydrion.module.event.service;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.migration.MigratingStreams;
 import io.hydrion.cluster.migration.SlotMigrations;
+import io.hydrion.cluster.topology.ClusterVersions;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyView;
@@ -31,9 +32,6 @@ import org.jspecify.annotations.Nullable;
 public final class ClusterEvents implements StorePeers, MigratingStreams {
 
   private static final long ANSWER_MILLIS = 15_000;
-
-  /** The cluster version from which a node drops its earlier copy of the streams that it takes. */
-  private static final int DROPPING_VERSION = 2;
 
   private final EventService events;
   private final Supplier<@Nullable SlotMigrations> migrations;
@@ -97,7 +95,7 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
   public boolean mayForget(byte[] stream) {
     Topology topology = cluster.view().topology();
     return isReplicationGroup
-        || (topology.version() >= DROPPING_VERSION
+        || (topology.version() >= ClusterVersions.SECOND
             && !topology.copies(cluster.id()).incoming().get(slot(stream)));
   }
 

@@ -6,6 +6,7 @@ import static io.hydrion.module.table.postgres.PostgresException.NOT_SUPPORTED;
 import static io.hydrion.module.table.postgres.PostgresException.PROTOCOL_VIOLATION;
 import static java.util.Objects.requireNonNull;
 
+import io.hydrion.cluster.topology.ClusterVersions;
 import io.hydrion.memory.Heap;
 import io.hydrion.module.table.sql.text.SqlLexer;
 import io.hydrion.module.table.sql.text.TableName;
@@ -27,9 +28,6 @@ final class CopyStatement {
   /** These leave TABLE.LOAD nothing to infer. */
   private static final List<String> LOAD_OPTIONS =
       List.of("XX", "FORMAT", "CSV", "HEADER", "DELIMITER", ",", "NULL", "");
-
-  /** The cluster version from which all nodes know the option STRICT. */
-  private static final int STRICT_VERSION = 2;
 
   private static final Pattern LINE = Pattern.compile("^line (\\d+)");
 
@@ -191,7 +189,7 @@ final class CopyStatement {
 
   private @Nullable Object load(String key, CopyDecoder decoder, CopyFormat format) {
     List<Object> options = new ArrayList<>(LOAD_OPTIONS);
-    if (session.executor.clusterVersion() >= STRICT_VERSION) {
+    if (session.executor.clusterVersion() >= ClusterVersions.SECOND) {
       options.add("STRICT");
     }
     options.addAll(session.transaction.options());

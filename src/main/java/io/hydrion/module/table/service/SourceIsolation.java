@@ -2,6 +2,7 @@ package io.hydrion.module.table.service;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.FanOut;
+import io.hydrion.cluster.topology.ClusterVersions;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.execution.Authorization;
@@ -42,9 +43,6 @@ final class SourceIsolation {
 
   /** The pattern that stands for all time series. */
   static final byte[] SERIES = Bytes.EMPTY;
-
-  /** The cluster version from which all nodes can watch keys. */
-  private static final int WATCH_VERSION = 2;
 
   private static final int WATCHED_ATTEMPTS_MAX = 3;
 
@@ -132,7 +130,7 @@ final class SourceIsolation {
    * @return false if it must be repeated with {@link #readLocked}
    */
   boolean tryRead(Budget budget, boolean isCombined, Runnable attempt) {
-    if (cluster == null || patterns.isEmpty() || topology().version() < WATCH_VERSION) {
+    if (cluster == null || patterns.isEmpty() || topology().version() < ClusterVersions.SECOND) {
       return local.tryRead(budget, attempt);
     }
     long reserved = budget.bytes();

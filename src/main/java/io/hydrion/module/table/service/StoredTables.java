@@ -1,5 +1,6 @@
 package io.hydrion.module.table.service;
 
+import io.hydrion.cluster.topology.ClusterVersions;
 import io.hydrion.command.CatalogChanges;
 import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.Request;
@@ -32,9 +33,6 @@ import org.jspecify.annotations.Nullable;
  * TABLE.APPLY. Thread-safe.
  */
 final class StoredTables implements Workspace {
-  /** The cluster version from which all nodes can read version 2 of the table format. */
-  static final int CLUSTER_VERSION_OF_FORMAT_2 = 2;
-
   private final SqlTransactions transactions;
   private final CatalogChanges catalog;
   private final IntSupplier clusterVersion;
@@ -66,14 +64,14 @@ final class StoredTables implements Workspace {
   }
 
   static void checkViewFormat(int clusterVersion) {
-    if (clusterVersion < CLUSTER_VERSION_OF_FORMAT_2) {
+    if (clusterVersion < ClusterVersions.SECOND) {
       throw SqlState.FEATURE_NOT_SUPPORTED.error(
           "a view can be created once all nodes are upgraded");
     }
   }
 
   static void checkFormat(Schema schema, int clusterVersion) {
-    if (clusterVersion < CLUSTER_VERSION_OF_FORMAT_2 && TableLog.versionOf(schema) > 1) {
+    if (clusterVersion < ClusterVersions.SECOND && TableLog.versionOf(schema) > 1) {
       throw SqlState.FEATURE_NOT_SUPPORTED.error(
           "a table can have keys, defaults, CHAR, SMALLINT and NUMERIC columns once all nodes are"
               + " upgraded");

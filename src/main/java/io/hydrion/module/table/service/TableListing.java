@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.FanOut;
+import io.hydrion.cluster.topology.ClusterVersions;
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.Request;
 import io.hydrion.memory.Budget;
@@ -95,8 +96,7 @@ final class TableListing {
     writable = Authorization.writableKeys(request, "table.sql", "0", "");
     this.part = part;
     hasConstraints =
-        cluster == null
-            || cluster.view().topology().version() >= StoredTables.CLUSTER_VERSION_OF_FORMAT_2;
+        cluster == null || cluster.view().topology().version() >= ClusterVersions.SECOND;
     fanOut = cluster == null || part != null ? null : new FanOut(cluster, request);
   }
 
