@@ -35,7 +35,8 @@ public final class FilesInUse {
    * PID file and the last lines of its server log contain its PID, and its socket accepts
    * connections. The ACL file reveals nothing, nor does the directory of a process that the OS
    * hides from us. These count as in use if our configuration file names them and a Redis appears
-   * to run with that file.
+   * to run with that file. The port in its process title is the only sign of that where Redis
+   * cannot write its PID file. A wrong match refuses a start, while a missed one would lose data.
    */
 
   private static final List<Directive<String>> FILES =
