@@ -51,7 +51,7 @@ final class StoreCheck {
           int selected = command.db().index();
           boolean mayBeOwn = mayUseOwnStore(request, command);
           isReady[0] &= command.isGlobal() || isReady(request, topology, selected, mayBeOwn);
-          int i = DatabaseArguments.databaseArgument(command);
+          int i = DatabaseArguments.databaseArgument(command.command(), command);
           if (i > 0) {
             int named = DatabaseArguments.databaseAt(command, i, topology.stores());
             isReady[0] &= isReady(request, topology, named, mayBeOwn && command.isLong(i));

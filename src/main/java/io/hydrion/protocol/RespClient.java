@@ -6,13 +6,20 @@ import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.List;
+import java.util.function.Supplier;
 
 /**
- * A connection to another server: sends commands and reads the lines of its replies. Not
- * thread-safe.
+ * A connection to another server: sends commands, and reads the lines and bytes of its replies. The
+ * tools extend it with a decoder of whole replies, whose library an embedded server does not have.
+ * It belongs to one thread, but any may close it.
  */
-public final class RespClient implements Closeable {
+public class RespClient implements Closeable {
+  /** An argument that is read while it is sent, and again if the command is redirected. */
+  public record Streamed(long length, Supplier<InputStream> bytes) {}
+
   /** How much is buffered before it is sent. */
   private static final int CHUNK = 64 * 1024;
 
@@ -24,7 +31,7 @@ public final class RespClient implements Closeable {
 
   private static final byte[] NEWLINE = {'\r', '\n'};
 
-  private final Network.Link link;
+  protected final Network.Link link;
   private final RespWriter commands = new RespWriter();
   private final byte[] input = new byte[4096];
   private int inputAt;
@@ -34,34 +41,53 @@ public final class RespClient implements Closeable {
     this.link = link;
   }
 
-  /** Begins a command with this many arguments, which follow. */
-  public void command(int words) {
-    commands.array(words);
+  /**
+   * Buffers a command. An argument is a byte array, a heap buffer, a {@link Streamed}, or any other
+   * object, whose string has one character per byte.
+   */
+  public void send(Object... words) throws IOException {
+    commands.array(words.length);
+    for (Object word : words) {
+      switch (word) {
+        case byte[] bytes -> argument(bytes, 0, bytes.length);
+        case ByteBuffer part ->
+            argument(part.array(), part.arrayOffset() + part.position(), part.remaining());
+        case Streamed large -> argument(large.bytes.get(), large.length);
+        default -> {
+          byte[] text = Bytes.of(word.toString());
+          argument(text, 0, text.length);
+        }
+      }
+    }
   }
 
-  public void argument(String argument) throws IOException {
-    argument(Bytes.of(argument));
+  /** Sends commands as a pipeline, without reading their replies. */
+  public void sendAll(List<Object[]> pipeline) throws IOException {
+    for (Object[] words : pipeline) {
+      send(words);
+    }
+    flush();
   }
 
-  public void argument(byte[] argument) throws IOException {
-    argument(argument, argument.length);
+  /** Sends bytes unchanged and at once. Another thread may read meanwhile. */
+  public void sendRaw(byte[] bytes, int length) throws IOException {
+    link.write(bytes, 0, length);
   }
 
-  /** Adds the first bytes of an array as an argument. */
-  public void argument(byte[] a, int length) throws IOException {
+  private void argument(byte[] a, int offset, int length) throws IOException {
     if (commands.length() + length <= CHUNK) {
-      commands.bulk(a, 0, length);
+      commands.bulk(a, offset, length);
       return;
     }
     commands.raw(Bytes.of("$" + length));
     commands.raw(NEWLINE);
     flush();
-    link.write(a, 0, length);
+    link.write(a, offset, length);
     commands.raw(NEWLINE);
   }
 
   /** Adds an argument of this many bytes from a stream, without holding it in memory. */
-  public void argument(InputStream in, long length) throws IOException {
+  private void argument(InputStream in, long length) throws IOException {
     commands.raw(Bytes.of("$" + length));
     commands.raw(NEWLINE);
     flush();

@@ -272,10 +272,7 @@ final class ReplicationHandshake {
   }
 
   private String ask(String... words) throws IOException {
-    client.command(words.length);
-    for (String word : words) {
-      client.argument(word);
-    }
+    client.send((Object[]) words);
     client.flush();
     return SnapshotTransfer.line(client);
   }
@@ -290,13 +287,10 @@ final class ReplicationHandshake {
    * @param synced the offset up to which the append log is fsynced, or -1 if there is no append log
    */
   void acknowledge(long offset, long synced) throws IOException {
-    client.command(synced < 0 ? 3 : 5);
-    client.argument("REPLCONF");
-    client.argument("ACK");
-    client.argument(Long.toString(offset));
-    if (synced >= 0) {
-      client.argument("FACK");
-      client.argument(Long.toString(synced));
+    if (synced < 0) {
+      client.send("REPLCONF", "ACK", offset);
+    } else {
+      client.send("REPLCONF", "ACK", offset, "FACK", synced);
     }
     client.flush();
   }

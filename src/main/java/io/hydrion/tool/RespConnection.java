@@ -2,7 +2,6 @@ package io.hydrion.tool;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.protocol.RespClient;
 import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.util.Bytes;
@@ -16,19 +15,17 @@ import io.netty.handler.codec.redis.FixedRedisMessagePool;
 import io.netty.handler.codec.redis.RedisDecoder;
 import java.io.EOFException;
 import java.io.IOException;
-import java.io.InputStream;
 import java.net.ProtocolException;
 import java.net.SocketTimeoutException;
 import java.util.function.BooleanSupplier;
-import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A tool's connection to a server, in RESP2. Replies have the types of {@link ReplyAggregator}. It
- * belongs to one thread, but any may close it.
+ * A tool's {@link RespClient}, which also decodes whole replies, in RESP2. They have the types of
+ * {@link ReplyAggregator}.
  */
-public final class RespConnection implements AutoCloseable {
+public final class RespConnection extends RespClient {
   /** The timeout value that makes a connection wait for replies indefinitely. */
   public static final int NO_TIMEOUT = 0;
 
@@ -44,8 +41,6 @@ public final class RespConnection implements AutoCloseable {
    */
   private static final long IDLE_NANOS = 10_000_000;
 
-  private final Network.Link link;
-  private final RespClient wire;
   private final int timeoutMillis;
   private final EmbeddedChannel decoder =
       new EmbeddedChannel(decoders(Runtime.getRuntime().maxMemory() / 4));
@@ -53,17 +48,13 @@ public final class RespConnection implements AutoCloseable {
   private long repliedNanos = System.nanoTime();
   private int unanswered;
 
-  /** An argument that is read while it is sent, and again if the command is redirected. */
-  public record Streamed(long length, Supplier<InputStream> bytes) {}
-
   /**
    * @param isReplaced polled while the server is silent; returns true if a failover has replaced
    *     the server, which aborts the wait with an error
    */
   public RespConnection(Network.Link opened, int timeoutMillis, BooleanSupplier isReplaced)
       throws IOException {
-    link = new WatchedLink(opened, timeoutMillis, isReplaced);
-    wire = new RespClient(link);
+    super(new WatchedLink(opened, timeoutMillis, isReplaced));
     this.timeoutMillis = timeoutMillis;
   }
 
@@ -156,31 +147,6 @@ public final class RespConnection implements AutoCloseable {
   }
 
   /**
-   * Buffers a command. Arguments may be byte arrays, RDB payloads, {@link Streamed}, or strings
-   * with one character per byte.
-   */
-  public void send(Object... words) throws IOException {
-    wire.command(words.length);
-    for (Object word : words) {
-      switch (word) {
-        case byte[] bytes -> wire.argument(bytes);
-        case RdbOutput payload -> wire.argument(payload.array(), payload.size());
-        case Streamed large -> wire.argument(large.bytes.get(), large.length);
-        default -> wire.argument(word.toString());
-      }
-    }
-  }
-
-  /** Sends bytes unchanged and at once. Another thread may {@link #receive} meanwhile. */
-  public void sendRaw(byte[] bytes, int length) throws IOException {
-    link.write(bytes, 0, length);
-  }
-
-  public void flush() throws IOException {
-    wire.flush();
-  }
-
-  /**
    * Waits for the next reply or message. A failure closes the connection.
    *
    * @throws ProtocolException if the reply is not valid RESP or is too large
@@ -188,7 +154,7 @@ public final class RespConnection implements AutoCloseable {
   public Object receive() throws IOException {
     try {
       while (decoder.inboundMessages().isEmpty()) {
-        read();
+        decodeMore();
       }
     } catch (IOException e) {
       close(); // otherwise a late reply could be taken for the next command's reply
@@ -200,8 +166,8 @@ public final class RespConnection implements AutoCloseable {
     return decoder.readInbound();
   }
 
-  private void read() throws IOException {
-    int n = wire.read(input, 0, input.length);
+  private void decodeMore() throws IOException {
+    int n = read(input, 0, input.length);
     if (n < 0) {
       throw new EOFException("the server has closed the connection");
     }
@@ -212,21 +178,13 @@ public final class RespConnection implements AutoCloseable {
     }
   }
 
-  /**
-   * Gives raw access to the connection, for reading the PSYNC reply and the RDB transfer, which the
-   * RESP decoder cannot handle.
-   */
-  public RespClient wire() {
-    return wire;
-  }
-
   /** Whether the server has kept the connection open. The check may block for a millisecond. */
   boolean isOpen() {
     try {
       if (System.nanoTime() - repliedNanos > IDLE_NANOS) {
         link.setReadTimeout(1);
         try {
-          read();
+          decodeMore();
         } catch (SocketTimeoutException e) {
           // A read timeout means that the connection is idle and still open.
         }
@@ -236,10 +194,5 @@ public final class RespConnection implements AutoCloseable {
     } catch (IOException e) {
       return false;
     }
-  }
-
-  @Override
-  public void close() {
-    link.close();
   }
 }

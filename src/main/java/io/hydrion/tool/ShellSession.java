@@ -1,5 +1,6 @@
 package io.hydrion.tool;
 
+import io.hydrion.protocol.RespClient.Streamed;
 import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Network;
@@ -50,8 +51,7 @@ public final class ShellSession implements AutoCloseable {
   }
 
   /** Runs a command that may have a last argument of many bytes, which is not copied. */
-  public Object execute(List<String> words, RespConnection.@Nullable Streamed last)
-      throws IOException {
+  public Object execute(List<String> words, @Nullable Streamed last) throws IOException {
     List<?> all = last == null ? words : Stream.concat(words.stream(), Stream.of(last)).toList();
     Object reply = exchange(all);
     // Do not follow redirects after MULTI or WATCH: on another node, the command would run outside

@@ -2,7 +2,9 @@ package io.hydrion.tool;
 
 import static java.util.Objects.requireNonNull;
 
+import java.io.InterruptedIOException;
 import java.io.PrintStream;
+import java.time.Duration;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -44,6 +46,20 @@ public abstract class Tool implements Callable<Integer> {
   /** Returns an error message if the options are invalid, or null. */
   protected @Nullable String validate() {
     return null;
+  }
+
+  public static void sleep(long millis) throws InterruptedIOException {
+    sleep(Duration.ofMillis(millis));
+  }
+
+  /** Sleeps, and reports an interruption as a tool's connection does. */
+  public static void sleep(Duration time) throws InterruptedIOException {
+    try {
+      Thread.sleep(time);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new InterruptedIOException("interrupted");
+    }
   }
 
   /** Runs the tool and returns its exit status. */

@@ -3,6 +3,7 @@ package io.hydrion.cli.backup;
 import io.hydrion.cli.backup.Manifest.Part;
 import io.hydrion.cli.backup.Manifest.ShardFile;
 import io.hydrion.replication.SnapshotTransfer;
+import io.hydrion.tool.Tool;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
 import io.hydrion.util.io.OsErrors;
@@ -89,7 +90,7 @@ public final class Backup {
           throw e;
         }
         progress.say("Attempt " + attempt + " has failed, and is repeated: " + e.getMessage());
-        Progress.pause(PAUSE_MILLIS);
+        Tool.sleep(PAUSE_MILLIS);
       }
     }
   }
@@ -214,8 +215,7 @@ public final class Backup {
 
   private void receive(NodeClient node, Path file) throws IOException {
     try {
-      SnapshotTransfer transfer =
-          SnapshotTransfer.begin(node.connection.wire(), received::addAndGet);
+      SnapshotTransfer transfer = SnapshotTransfer.begin(node.connection, received::addAndGet);
       try (Disk.Output out = onDisk(() -> create(contents, file))) {
         transfer.drainTo(
             (bytes, length) -> {

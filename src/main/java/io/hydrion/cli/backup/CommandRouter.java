@@ -1,11 +1,12 @@
 package io.hydrion.cli.backup;
 
 import io.hydrion.persistence.rdb.RdbPayloads;
-import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.protocol.RespReader.ReplyError;
+import io.hydrion.tool.Tool;
 import io.hydrion.util.text.Printable;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -164,7 +165,7 @@ final class CommandRouter implements Closeable {
     batch.add(command);
     for (Object word : command.words) {
       batchBytes +=
-          word instanceof RdbOutput payload ? payload.size() : NodeClient.bytes(word).length;
+          word instanceof ByteBuffer payload ? payload.remaining() : NodeClient.bytes(word).length;
     }
     if (batch.size() >= COMMANDS_MAX || batchBytes >= BYTES_MAX) {
       flush();
@@ -267,7 +268,7 @@ final class CommandRouter implements Closeable {
     if (attempt >= ATTEMPTS_MAX) {
       throw refusal;
     }
-    Progress.pause(attempt == 0 ? 0 : PAUSE_MILLIS);
+    Tool.sleep(attempt == 0 ? 0 : PAUSE_MILLIS);
     map = deployment.map();
   }
 

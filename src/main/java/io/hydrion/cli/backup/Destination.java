@@ -5,11 +5,13 @@ import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.store.Partition;
 import io.hydrion.store.catalog.CatalogEntry;
+import io.hydrion.tool.Tool;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -185,8 +187,9 @@ final class Destination {
 
   static List<Object> restoreCommand(RdbPayloads.Key key) {
     long expireAt = key.expireAt() == Partition.NEVER ? 0 : Math.max(1, key.expireAt());
+    ByteBuffer payload = ByteBuffer.wrap(key.payload().array(), 0, key.payload().size());
     List<Object> words =
-        new ArrayList<>(List.of("RESTORE", key.name(), expireAt, key.payload(), "ABSTTL"));
+        new ArrayList<>(List.of("RESTORE", key.name(), expireAt, payload, "ABSTTL"));
     if (key.frequency() >= 0) {
       words.addAll(List.of("FREQ", key.frequency()));
     } else if (key.idleSeconds() >= 0) {
@@ -305,10 +308,10 @@ final class Destination {
       if (!SNAPSHOT_RUNS.matcher(error.message()).lookingAt()) {
         throw node.refusal("BGSAVE", error);
       }
-      Progress.pause(POLL_MILLIS);
+      Tool.sleep(POLL_MILLIS);
     }
     while (node.infoNumber("persistence", "rdb_bgsave_in_progress") == 1) {
-      Progress.pause(POLL_MILLIS);
+      Tool.sleep(POLL_MILLIS);
     }
     requireWritten(node, "rdb_last_bgsave_status");
   }

@@ -1,5 +1,8 @@
 package io.hydrion.cli.backup;
 
+import static io.hydrion.cli.backup.ShardImport.sum;
+
+import io.hydrion.tool.Tool;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -9,7 +12,6 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
-import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -81,17 +83,17 @@ final class ImportSwitch {
     requireUndisturbed(from, to);
     settle(PREPARE_MILLIS, TIMEOUT_MILLIS);
     findDifference(from, to, comparesGroups);
-    long writes = sum(ShardFollower::writes);
+    long writes = sum(shards, ShardImport::writes);
     if (pause == null) {
       long idleMillis = progress.clock().monotonicMillis() - lastWriteMillis(shards);
-      Progress.pause(Math.max(0, QUIET_MILLIS - idleMillis));
+      Tool.sleep(Math.max(0, QUIET_MILLIS - idleMillis));
       settle(TIMEOUT_MILLIS, 2 * TIMEOUT_MILLIS);
     } else {
       pause.begin(from);
       settle(COMPARE_MILLIS, TIMEOUT_MILLIS);
-      writes = sum(ShardFollower::writes);
+      writes = sum(shards, ShardImport::writes);
     }
-    long deletions = sum(ShardFollower::deletions);
+    long deletions = sum(shards, ShardImport::deletions);
     Map<Integer, Long> keys = FinalCheck.keyCounts(from);
     Map<Integer, Long> surplus = new TreeMap<>(FinalCheck.keyCounts(to));
     keys.forEach((database, count) -> surplus.merge(database, -count, Long::sum));
@@ -102,14 +104,14 @@ final class ImportSwitch {
     }
     // What we have just read is valid only if there has been no write meanwhile.
     settle(0, pause == null ? TIMEOUT_MILLIS : PAUSED_TIMEOUT_MILLIS);
-    if (sum(ShardFollower::writes) != writes) {
+    if (sum(shards, ShardImport::writes) != writes) {
       throw pause == null
           ? new StillWrittenException()
           : new RetryException("the last writes could not be replayed and compared in time");
     } else if (different != null) {
       throw new TransferException(different + " differ between the source and the target");
     }
-    long tolerance = sum(ShardFollower::deletions) - deletions; // keys may expire meanwhile
+    long tolerance = sum(shards, ShardImport::deletions) - deletions; // keys may expire meanwhile
     surplus.values().removeIf(count -> Math.abs(count) <= tolerance);
     if (!surplus.isEmpty() && !surplus.equals(explainedSurplus)) {
       explainedSurplus = surplus;
@@ -122,10 +124,6 @@ final class ImportSwitch {
   /** When the latest write was replayed, by the monotonic clock. */
   static long lastWriteMillis(List<ShardImport> shards) {
     return shards.stream().mapToLong(shard -> shard.follower.lastWriteMillis()).max().orElseThrow();
-  }
-
-  private long sum(ToLongFunction<ShardFollower> count) {
-    return shards.stream().map(shard -> shard.follower).mapToLong(count).sum();
   }
 
   private void requireUndisturbed(CommandRouter from, CommandRouter to) throws IOException {

@@ -3,6 +3,7 @@ package io.hydrion.cli.backup;
 import io.hydrion.cli.backup.ChangedKeys.Key;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.protocol.RespReader.ReplyError;
+import io.hydrion.tool.ValueLength;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
@@ -55,16 +56,6 @@ final class KeyComparison implements Closeable {
   private static final int SHOWN_MAX = 10;
   private static final String DUMP = "DUMP";
   private static final String VECTOR_SET = "vectorset";
-
-  private static final Map<String, String> LENGTH_COMMANDS =
-      Map.ofEntries(
-          Map.entry("string", "STRLEN"),
-          Map.entry("list", "LLEN"),
-          Map.entry("set", "SCARD"),
-          Map.entry("zset", "ZCARD"),
-          Map.entry("hash", "HLEN"),
-          Map.entry("stream", "XLEN"),
-          Map.entry(VECTOR_SET, "VCARD"));
 
   /** A key, and the command whose replies are compared. */
   private record Probe(Key key, String command) {}
@@ -307,10 +298,15 @@ final class KeyComparison implements Closeable {
       if (updates != null && type.equals(VECTOR_SET) && updates.isReplaced(key)) {
         confirm(List.of(new Probe(key, DUMP)));
       } else {
-        probes.add(new Probe(key, LENGTH_COMMANDS.getOrDefault(type, "EXISTS")));
+        probes.add(new Probe(key, lengthCommand(type)));
       }
     }
     return probes;
+  }
+
+  private static String lengthCommand(String type) {
+    ValueLength length = ValueLength.BY_TYPE.get(type);
+    return length != null ? length.command() : type.equals(VECTOR_SET) ? "VCARD" : "EXISTS";
   }
 
   /** Runs a command for each key on the target, and returns the replies. */

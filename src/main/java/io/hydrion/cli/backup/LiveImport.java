@@ -1,6 +1,9 @@
 package io.hydrion.cli.backup;
 
+import static io.hydrion.cli.backup.ShardImport.sum;
+
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.tool.Tool;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.time.Clock;
 import java.io.Closeable;
@@ -14,7 +17,6 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
-import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -106,7 +108,7 @@ public final class LiveImport implements Closeable {
       SettingsReport.print(from, to, progress);
       check = new FinalCheck(from, to, destination);
       users = new ImportedUsers(target, to, options.users, progress);
-      copiesGroups = !options.skipsGroups && !to.map().isCluster();
+      copiesGroups = copiesGroups(to);
       requireGroupsFit(Destination.groups(from.primaries().getFirst()) > 0, to);
       Set<Integer> databases = from.databases();
       destination.stores.check(to, TargetStores.numbers(from.primaries().getFirst()), databases);
@@ -168,6 +170,10 @@ public final class LiveImport implements Closeable {
     }
   }
 
+  private boolean copiesGroups(CommandRouter to) {
+    return !options.skipsGroups && !to.map().isCluster();
+  }
+
   private void requireGroupsFit(boolean hasGroups, CommandRouter to) throws TransferException {
     if (hasGroups && !options.skipsGroups && to.map().isCluster()) {
       throw new TransferException(
@@ -209,7 +215,7 @@ public final class LiveImport implements Closeable {
   private void acknowledge() throws IOException {
     while (!isStopped) {
       shards.forEach(shard -> shard.follower.link.acknowledge());
-      Progress.pause(ACKNOWLEDGE_MILLIS);
+      Tool.sleep(ACKNOWLEDGE_MILLIS);
     }
   }
 
@@ -228,8 +234,8 @@ public final class LiveImport implements Closeable {
   }
 
   /** Sleeps briefly, then throws if a thread of the import has failed. */
-  private void tick() throws TransferException {
-    Progress.pause(TICK_MILLIS);
+  private void tick() throws IOException {
+    Tool.sleep(TICK_MILLIS);
     if (isStopped) {
       throw new TransferException("the import has been stopped");
     } else if (failure.isDone()) {
@@ -239,12 +245,8 @@ public final class LiveImport implements Closeable {
     }
   }
 
-  private long sum(ToLongFunction<ShardImport> count) {
-    return shards.stream().mapToLong(count).sum();
-  }
-
   private String content(long keys) {
-    long events = sum(shard -> shard.follower.events.events());
+    long events = sum(shards, shard -> shard.follower.events.events());
     return keys + " keys" + (events == 0 ? "" : " and " + events + " events");
   }
 
@@ -263,12 +265,12 @@ public final class LiveImport implements Closeable {
     boolean hasPrompted = false;
     for (int attempts = 0; ; ) {
       tick();
-      long lag = sum(shard -> shard.follower.link.lag());
+      long lag = sum(shards, shard -> shard.follower.link.lag());
       if (!shards.stream().allMatch(ShardImport::isReady)) {
         progress.update(
             () ->
                 "Comparing: %s keys so far, lag %s bytes"
-                    .formatted(sum(ShardImport::scanned), lag));
+                    .formatted(sum(shards, ShardImport::scanned), lag));
         continue;
       } else if (!hasPrompted) {
         hasPrompted = true;
@@ -278,7 +280,9 @@ public final class LiveImport implements Closeable {
                 : "All keys have been compared. Stop the clients' writes, and press Enter.");
       }
       progress.update(
-          () -> "Following: %s writes, lag %s bytes".formatted(sum(s -> s.follower.writes()), lag));
+          () ->
+              "Following: %s writes, lag %s bytes"
+                  .formatted(sum(shards, ShardImport::writes), lag));
       long idleMillis = clock.monotonicMillis() - ImportSwitch.lastWriteMillis(shards);
       if (!isEndWanted && (options.idleSeconds <= 0 || idleMillis < options.idleSeconds * 1000L)) {
         continue;
@@ -299,7 +303,7 @@ public final class LiveImport implements Closeable {
             "The clients must stay with the source for now: %s. %s"
                 .formatted(
                     e.getMessage(), givesUp ? "Press Enter to try again." : "Trying again."));
-        Progress.pause(RETRY_MILLIS);
+        Tool.sleep(RETRY_MILLIS);
       }
     }
   }
@@ -314,10 +318,7 @@ public final class LiveImport implements Closeable {
       users.update(from, false);
       long keys =
           switchover.attempt(
-              from,
-              to,
-              options.switches ? pause : null,
-              () -> hasGroups() && !options.skipsGroups && !to.map().isCluster());
+              from, to, options.switches ? pause : null, () -> hasGroups() && copiesGroups(to));
       requireGroupsFit(hasGroups(), to);
       return new Complete(from, to, keys);
     } catch (IOException e) {
@@ -364,7 +365,7 @@ public final class LiveImport implements Closeable {
       progress.say("The source stays paused until it restarts. Shut it down.");
     }
     destination.persist(complete.to);
-    long uncompared = sum(ShardImport::uncompared);
+    long uncompared = sum(shards, ShardImport::uncompared);
     if (uncompared > 0) {
       progress.say(uncompared + " writes were replayed, but came too fast to be compared again.");
     }
@@ -378,7 +379,13 @@ public final class LiveImport implements Closeable {
           "the command has exited with %s. The target is complete, so point the clients at it. Or, if none has written there, run CLIENT UNPAUSE on the source's nodes"
               .formatted(status));
     }
-    progress.say("The import is complete: all " + content(complete.keys) + " are the same.");
+    progress.say(
+        "The import is complete: all %s %s."
+            .formatted(
+                content(complete.keys),
+                uncompared == 0
+                    ? "are the same"
+                    : "were copied, but some writes were not compared"));
   }
 
   /** Stops replicating from the source. */

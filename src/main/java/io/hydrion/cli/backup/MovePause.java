@@ -1,5 +1,6 @@
 package io.hydrion.cli.backup;
 
+import io.hydrion.tool.Tool;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -61,7 +62,7 @@ final class MovePause implements Closeable {
             "slots are still moving after " + WAIT_MILLIS_MAX / 1000 + " s");
       }
       progress.update(() -> "Waiting for the slots that are moving");
-      Progress.pause(POLL_MILLIS);
+      Tool.sleep(POLL_MILLIS);
     }
   }
 

@@ -49,13 +49,18 @@ final class NodeClient implements Closeable {
     return isEncrypted;
   }
 
-  /**
-   * Buffers a command. Arguments may be byte arrays, RDB payloads, or other objects, which are
-   * converted to strings.
-   */
+  /** Buffers a command; see {@link RespConnection#send}. */
   void send(Object... words) throws IOException {
     try {
       connection.send(words);
+    } catch (IOException e) {
+      throw lost(e);
+    }
+  }
+
+  void sendAll(List<Object[]> pipeline) throws IOException {
+    try {
+      connection.sendAll(pipeline);
     } catch (IOException e) {
       throw lost(e);
     }
@@ -84,7 +89,7 @@ final class NodeClient implements Closeable {
   String syncReply() throws IOException {
     String line;
     try {
-      line = SnapshotTransfer.line(connection.wire());
+      line = SnapshotTransfer.line(connection);
     } catch (IOException e) {
       throw lost(e);
     }

@@ -44,13 +44,4 @@ public final class Progress {
   static String megabytes(long bytes) {
     return String.format(Locale.ROOT, "%.1f MB", bytes / 1e6);
   }
-
-  static void pause(long millis) throws TransferException {
-    try {
-      Thread.sleep(millis);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new TransferException("interrupted", e);
-    }
-  }
 }

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.replication.SnapshotTransfer;
+import io.hydrion.tool.Tool;
 import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;
@@ -156,7 +157,7 @@ final class ReplicationLink implements Closeable {
     received = start;
     NodeClient primary = peer().client;
     try {
-      SnapshotTransfer.begin(primary.connection.wire(), n -> {})
+      SnapshotTransfer.begin(primary.connection, n -> {})
           .drainTo((bytes, length) -> snapshot.write(bytes, 0, length));
     } catch (TransferException e) {
       throw e;
@@ -176,7 +177,7 @@ final class ReplicationLink implements Closeable {
     while (true) {
       int n;
       try {
-        n = primary.connection.wire().read(buffer, 0, buffer.length);
+        n = primary.connection.read(buffer, 0, buffer.length);
       } catch (IOException e) {
         return primary.lost(e);
       }
@@ -202,7 +203,7 @@ final class ReplicationLink implements Closeable {
         throw e;
       } catch (IOException e) {
         why = e;
-        Progress.pause(1000);
+        Tool.sleep(1000);
         continue;
       }
       if (!answer[0].equals("CONTINUE")) {

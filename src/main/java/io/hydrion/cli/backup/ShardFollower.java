@@ -50,17 +50,6 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
   private static final Set<String> IGNORED =
       Set.of("multi", "exec", "publish", "spublish", "script");
 
-  /** The propagated commands whose first key is their second argument. */
-  private static final Set<String> KEY_IS_SECOND =
-      Set.of("bitop", "xgroup", "msetex", "pfdebug", "bless");
-
-  /** The propagated commands that also write the key in their second argument. */
-  private static final Set<String> ALSO_WRITE_SECOND =
-      Set.of("rename", "renamenx", "smove", "lmove", "rpoplpush");
-
-  /** The propagated commands that name their destination after STORE or STOREDIST. */
-  private static final Set<String> STORING = Set.of("sort", "georadius", "georadiusbymember");
-
   @FunctionalInterface
   interface Step {
     void run() throws IOException;
@@ -70,6 +59,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
   final CommandRouter router;
   final EventFollower events;
   final ChangedKeys changed = new ChangedKeys();
+  private final WrittenKeys writtenKeys = new WrittenKeys();
   private final BitSet slots;
   private final Destination destination;
   private final ReadWriteLock writing;
@@ -279,33 +269,11 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
           }
         }
         default -> {
-          int key = Math.min(KEY_IS_SECOND.contains(name) ? 2 : 1, words.length - 1);
-          write(words[key], (Object[]) words);
-          if (!isDropped(database)) {
-            noteOtherKeys(name, words);
+          List<ChangedKeys.Key> keys = writtenKeys.of(name, words, database);
+          write(keys.getFirst().bytes(), (Object[]) words);
+          for (int i = 1; i < keys.size() && !isDropped(database); i++) {
+            changed.add(keys.get(i));
           }
-        }
-      }
-    }
-  }
-
-  /** Records the keys that a command writes besides its first. */
-  private void noteOtherKeys(String name, byte[][] words) {
-    if (ALSO_WRITE_SECOND.contains(name)) {
-      changed.add(database, words[2]);
-    } else if (name.equals("move")) {
-      changed.add(Integer.parseInt(lowerCase(words, 2)), words[1]);
-    } else if (name.equals("copy")) {
-      int at = lowerCase(words, 3).equals("db") ? 4 : lowerCase(words, 4).equals("db") ? 5 : 0;
-      changed.add(at == 0 ? database : Integer.parseInt(lowerCase(words, at)), words[2]);
-    } else if (name.equals("msetex")) {
-      for (int i = 1; i < Integer.parseInt(lowerCase(words, 1)); i++) {
-        changed.add(database, words[2 + 2 * i]);
-      }
-    } else if (STORING.contains(name)) {
-      for (int i = 2; i + 1 < words.length; i++) {
-        if (lowerCase(words, i).matches("store(dist)?") && slots.get(ShardMap.slot(words[i + 1]))) {
-          changed.add(database, words[i + 1]);
         }
       }
     }

@@ -1,12 +1,15 @@
 package io.hydrion.cli.backup;
 
+import io.hydrion.tool.Tool;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,6 +46,18 @@ final class ShardImport implements Closeable {
     this.progress = progress;
   }
 
+  static long sum(List<ShardImport> shards, ToLongFunction<ShardImport> count) {
+    return shards.stream().mapToLong(count).sum();
+  }
+
+  long writes() {
+    return follower.writes();
+  }
+
+  long deletions() {
+    return follower.deletions();
+  }
+
   boolean hasCopied() {
     return hasCopied;
   }
@@ -75,7 +90,7 @@ final class ShardImport implements Closeable {
     for (boolean isFirst = true; !isClosed; isFirst = false) {
       try {
         if (!isFirst) {
-          Progress.pause(RETRY_MILLIS);
+          Tool.sleep(RETRY_MILLIS);
           SourceNode.retriable(this::requirePrimary);
         }
         compare();

@@ -67,10 +67,7 @@ final class SourceNode implements Closeable {
   void send(List<Object[]> commands) throws IOException {
     retriable(
         () -> {
-          for (Object[] words : commands) {
-            client.send(words);
-          }
-          client.flush();
+          client.sendAll(commands);
           return true;
         });
   }

@@ -64,7 +64,7 @@ final class VectorUpdates implements Closeable {
 
           @Override
           public int read(byte[] into, int off, int len) throws IOException {
-            return monitor.client.connection.wire().read(into, off, len);
+            return monitor.client.connection.read(into, off, len);
           }
         };
     lines = new BufferedReader(new InputStreamReader(bytes, ISO_8859_1));

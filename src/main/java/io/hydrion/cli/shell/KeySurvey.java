@@ -2,32 +2,23 @@ package io.hydrion.cli.shell;
 
 import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.tool.RespConnection;
+import io.hydrion.tool.Tool;
+import io.hydrion.tool.ValueLength;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import io.hydrion.util.text.QuotedWords;
 import java.io.IOException;
-import java.io.InterruptedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /** {@code --scan} and {@code --bigkeys}, which visit a database's keys with SCAN. */
 public final class KeySurvey {
-  /** How the size of a type is measured: the command before the key, and the unit of its reply. */
-  private record Measure(String command, String unit) {}
-
-  private static final Map<String, Measure> MEASURES =
-      Map.of(
-          "string", new Measure("STRLEN", "bytes"),
-          "list", new Measure("LLEN", "items"),
-          "set", new Measure("SCARD", "members"),
-          "zset", new Measure("ZCARD", "members"),
-          "hash", new Measure("HLEN", "fields"),
-          "stream", new Measure("XLEN", "entries"));
-  private static final Measure BY_MEMORY = new Measure("MEMORY USAGE", "bytes");
+  private static final ValueLength BY_MEMORY = new ValueLength("MEMORY USAGE", "bytes");
 
   /** The keys of one type. */
   private static final class Sizes {
@@ -72,7 +63,7 @@ public final class KeySurvey {
   /** Prints the biggest key of each type, and the totals. */
   public void printBiggest() throws IOException {
     // This lets a cluster's replica answer. A server outside a cluster replies an error.
-    pipeline(List.of(List.of("READONLY")));
+    ask("READONLY");
     Map<String, Sizes> byType = new TreeMap<>();
     scan(keys -> measure(keys, byType));
     long all = byType.values().stream().mapToLong(sizes -> sizes.keys).sum();
@@ -85,7 +76,7 @@ public final class KeySurvey {
                         type,
                         QuotedWords.quote(Bytes.string(sizes.largestKey)),
                         sizes.largest,
-                        measureOf(type).unit)));
+                        measureOf(type).unit())));
     byType.forEach(
         (type, sizes) ->
             printer.line(
@@ -95,33 +86,32 @@ public final class KeySurvey {
                     sizes.keys,
                     type,
                     sizes.total,
-                    measureOf(type).unit,
+                    measureOf(type).unit(),
                     100.0 * sizes.keys / all,
                     (double) sizes.total / sizes.keys)));
   }
 
-  private static Measure measureOf(String type) {
-    return MEASURES.getOrDefault(type, BY_MEMORY);
+  private static ValueLength measureOf(String type) {
+    return ValueLength.BY_TYPE.getOrDefault(type, BY_MEMORY);
   }
 
   private void measure(List<?> keys, Map<String, Sizes> byType) throws IOException {
+    connection.sendAll(keys.stream().map(key -> new Object[] {"TYPE", key}).toList());
     List<String> types = new ArrayList<>();
-    for (Object type : pipeline(keys.stream().map(key -> List.of("TYPE", key)).toList())) {
-      types.add(require(type).toString());
+    List<Object[]> commands = new ArrayList<>();
+    for (Object key : keys) {
+      types.add(require(connection.receive()).toString());
+      String[] command = measureOf(types.getLast()).command().split(" ");
+      commands.add(Stream.concat(Stream.of(command), Stream.of(key)).toArray());
     }
-    List<List<Object>> commands = new ArrayList<>();
+    connection.sendAll(commands);
     for (int i = 0; i < keys.size(); i++) {
-      List<Object> command = new ArrayList<>(List.of(measureOf(types.get(i)).command.split(" ")));
-      command.add(keys.get(i));
-      commands.add(command);
-    }
-    List<Object> replies = pipeline(commands);
-    for (int i = 0; i < keys.size(); i++) {
+      Object reply = connection.receive();
       // A key may have been deleted or replaced meanwhile.
       boolean isGone =
           types.get(i).equals("none")
-              || (replies.get(i) instanceof ReplyError e && e.message().startsWith("WRONGTYPE"));
-      if (!isGone && require(replies.get(i)) instanceof Long size) {
+              || (reply instanceof ReplyError e && e.message().startsWith("WRONGTYPE"));
+      if (!isGone && require(reply) instanceof Long size) {
         Sizes sizes = byType.computeIfAbsent(types.get(i), type -> new Sizes());
         sizes.keys++;
         sizes.total += size;
@@ -135,8 +125,7 @@ public final class KeySurvey {
 
   private void scan(PageVisitor visitor) throws IOException {
     for (String cursor = "0"; printer.isRead(); ) {
-      List<Object> command = List.of("SCAN", cursor, "MATCH", pattern, "COUNT", count);
-      if (!(require(pipeline(List.of(command)).getFirst()) instanceof List<?> page
+      if (!(require(ask("SCAN", cursor, "MATCH", pattern, "COUNT", count)) instanceof List<?> page
           && page.size() == 2
           && page.get(0) instanceof byte[] next
           && page.get(1) instanceof List<?> keys)) {
@@ -147,21 +136,15 @@ public final class KeySurvey {
       if (cursor.equals("0")) {
         return;
       }
-      sleep(interval);
+      Tool.sleep(interval);
     }
     throw new IOException("the output cannot be written");
   }
 
-  private List<Object> pipeline(List<? extends List<?>> commands) throws IOException {
-    for (List<?> command : commands) {
-      connection.send(command.toArray());
-    }
+  private Object ask(Object... words) throws IOException {
+    connection.send(words);
     connection.flush();
-    List<Object> replies = new ArrayList<>();
-    while (replies.size() < commands.size()) {
-      replies.add(connection.receive());
-    }
-    return replies;
+    return connection.receive();
   }
 
   private static Object require(Object reply) throws IOException {
@@ -169,14 +152,5 @@ public final class KeySurvey {
       throw new IOException(Printable.line(error.message()));
     }
     return reply;
-  }
-
-  static void sleep(Duration time) throws InterruptedIOException {
-    try {
-      Thread.sleep(time);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new InterruptedIOException("interrupted");
-    }
   }
 }

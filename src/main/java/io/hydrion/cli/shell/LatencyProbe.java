@@ -1,6 +1,7 @@
 package io.hydrion.cli.shell;
 
 import io.hydrion.tool.RespConnection;
+import io.hydrion.tool.Tool;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Duration;
@@ -49,7 +50,7 @@ public final class LatencyProbe {
           return;
         }
       }
-      KeySurvey.sleep(PAUSE);
+      Tool.sleep(PAUSE);
     }
   }
 }

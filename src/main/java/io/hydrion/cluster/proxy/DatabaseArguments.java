@@ -3,6 +3,7 @@ package io.hydrion.cluster.proxy;
 import io.hydrion.cluster.topology.StoreCatalog;
 import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.spec.Arguments;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.DatabaseSpec;
@@ -22,14 +23,13 @@ public final class DatabaseArguments {
    * Returns the index of the argument that names a database to select or to put keys in, or 0 if
    * there is none.
    */
-  public static int databaseArgument(Request request) {
-    CommandSpec command = request.command();
+  public static int databaseArgument(CommandSpec command, Arguments call) {
     if (!command.namesKeys() && !command.has(CommandTrait.SELECTS_DATABASE)) {
       return 0;
     } else if (command.databases() instanceof DatabaseSpec.Keyword keyword) {
       int last = 0;
-      for (int i = keyword.from(); i < request.argc() - 1; i++) {
-        if (request.is(i, keyword.word())) {
+      for (int i = keyword.from(); i < call.argc() - 1; i++) {
+        if (call.is(i, keyword.word())) {
           last = ++i; // skips the name, which may equal the keyword
         }
       }

@@ -10,8 +10,10 @@ import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.Network;
 import java.io.IOException;
 import java.net.ConnectException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Transfers the keys of one MIGRATE command to another server, while their locks are held. */
@@ -97,15 +99,9 @@ final class KeyTransfer {
     trouble = WRITING;
     boolean logsIn = !options.credentials().isEmpty();
     if (logsIn) {
-      target.command(1 + options.credentials().size());
-      target.argument("AUTH");
-      for (byte[] word : options.credentials()) {
-        target.argument(word);
-      }
+      target.send(Stream.concat(Stream.of("AUTH"), options.credentials().stream()).toArray());
     }
-    target.command(2);
-    target.argument("SELECT");
-    target.argument(Long.toString(options.database()));
+    target.send("SELECT", options.database());
     target.flush();
     for (int i = 0; i < (logsIn ? 2 : 1); i++) {
       readReply(target);
@@ -142,15 +138,15 @@ final class KeyTransfer {
 
   private void exchange(RespClient target, List<Parcel> batch) throws IOException {
     trouble = WRITING;
+    // In a sharded cluster, the target may not own the slot yet.
+    String name = request.settings().isSharded() ? "RESTORE-ASKING" : "RESTORE";
     for (Parcel parcel : batch) {
-      target.command(options.replaces() ? 5 : 4);
-      // In a sharded cluster, the target may not own the slot yet.
-      target.argument(request.settings().isSharded() ? "RESTORE-ASKING" : "RESTORE");
-      target.argument(request.copy(parcel.argument));
-      target.argument(Long.toString(parcel.ttl));
-      target.argument(parcel.payload.array(), parcel.payload.size());
+      byte[] key = request.copy(parcel.argument);
+      ByteBuffer payload = ByteBuffer.wrap(parcel.payload.array(), 0, parcel.payload.size());
       if (options.replaces()) {
-        target.argument("REPLACE");
+        target.send(name, key, parcel.ttl, payload, "REPLACE");
+      } else {
+        target.send(name, key, parcel.ttl, payload);
       }
     }
     target.flush();
