@@ -11,17 +11,12 @@ GROUPS = {
         ("with the append log, 500 clients", "unpipelined", "500-log"),
         ("GET alone, from redis-benchmark", "get-set-valkey", "get-p1"),
         ("values of 100 KB, 50 clients", "unpipelined", "50-100k"),
-        ("mixed sizes and TTLs, 500 clients", "latency-curve", "µs of CPU per request"),
-        ("a new connection", "sizes", "connect")],
+        ("mixed sizes and TTLs, 500 clients", "latency-curve", "µs of CPU per request")],
     "In pipelines": [
         ("GET, 64 at a time", "get-set-valkey", "get-p64"),
         ("SET, 64 at a time", "get-set-valkey", "set-p64"),
         ("GET, 16 at a time", "get-set-valkey", "get-p16"),
-        ("SET, 16 at a time", "get-set-valkey", "set-p16"),
-        ("SET with the append log, 16 at a time", "production", "set-log-p16"),
-        ("SET in a full cache, 16 at a time", "production", "set-full-p16"),
-        ("GET of 1 KB, 16 at a time", "sizes", "get-1k"),
-        ("SET of 1 KB, 16 at a time", "sizes", "set-1k")],
+        ("SET, 16 at a time", "get-set-valkey", "set-p16")],
 }
 WIDTH, LEFT, RIGHT, ROW = 720, 270, 60, 18
 BETTER, LEVEL, WORSE = "#0072b2", "#999999", "#d55e00"
