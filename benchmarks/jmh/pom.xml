@@ -77,6 +77,10 @@
             <include>io/hydrion/benchmarks/*</include>
             <include>io/hydrion/cluster/gossip/GossipSimulation.java</include>
             <include>io/hydrion/cluster/gossip/VirtualTime.java</include>
+            <include>io/hydrion/module/table/gpu/bundle/GpuBenchmark.java</include>
+            <include>io/hydrion/module/table/gpu/bundle/TpchAnswers.java</include>
+            <include>io/hydrion/module/table/gpu/bundle/TpchDuck.java</include>
+            <include>io/hydrion/module/table/gpu/bundle/TpchServer.java</include>
             <include>io/hydrion/module/table/sql/Duck.java</include>
             <include>io/hydrion/module/table/sql/Tpch.java</include>
             <include>io/hydrion/testing/TestNodes.java</include>

@@ -31,13 +31,14 @@ import java.util.stream.Stream;
 
 /**
  * Times TPC-H through a server on the GPU and on the CPU, and in DuckDB, and compares the answers.
- * {@code gpu/check} runs it. The arguments are the scale, the engines, the seconds of the GPU's
- * warm-up, the folder for the report, and the commit and the command that the report names.
+ * {@code gpu/check} and {@code benchmarks/tables --tpch} run it. The arguments are the scale, the
+ * engines, the seconds of the server's warm-up on each device, the folder for the report, and the
+ * commit and the command that the report names.
  */
 public final class GpuBenchmark {
   private static final int CORES = Runtime.getRuntime().availableProcessors();
-  private static final int ROUNDS = 3;
-  private static final int GPU_ROUNDS_MAX = 25;
+  private static final int ROUNDS_MIN = 3;
+  private static final int ROUNDS_MAX = 25;
 
   /** The different answers of one engine to one query that are kept for the comparison. */
   private static final int ANSWERS_MAX = 8;
@@ -212,10 +213,10 @@ public final class GpuBenchmark {
   private void measure(Series series) throws IOException {
     switch (series) {
       case AUTO_FIRST, GPU_FIRST -> repeat(series, 1, 1, 0);
-      case CPU, DUCKDB -> repeat(series, ROUNDS, ROUNDS, 0);
+      case DUCKDB -> repeat(series, ROUNDS_MIN, ROUNDS_MAX, warmUpSeconds / 2);
+      case CPU -> warmUpAndRepeat(series);
       case GPU -> {
-        repeat(series, 0, Integer.MAX_VALUE, warmUpSeconds);
-        repeat(series, ROUNDS, GPU_ROUNDS_MAX, warmUpSeconds / 2);
+        warmUpAndRepeat(series);
         StringBuilder plans = new StringBuilder();
         cases.forEach(
             query ->
@@ -223,6 +224,11 @@ public final class GpuBenchmark {
         Files.writeString(out.resolve("plans.txt"), plans + server.info("gpu") + "\n");
       }
     }
+  }
+
+  private void warmUpAndRepeat(Series series) {
+    repeat(series, 0, Integer.MAX_VALUE, warmUpSeconds);
+    repeat(series, ROUNDS_MIN, ROUNDS_MAX, warmUpSeconds / 2);
   }
 
   /**
@@ -267,6 +273,11 @@ public final class GpuBenchmark {
     return cases.stream().mapToDouble(query -> query.millis(series)).sum();
   }
 
+  private double geometricMean(Series series) {
+    return Math.exp(
+        cases.stream().mapToDouble(query -> Math.log(query.millis(series))).sum() / cases.size());
+  }
+
   private static String format(double millis) {
     return Double.isNaN(millis) ? "failed" : String.format(Locale.ROOT, "%,.2f", millis);
   }
@@ -291,6 +302,8 @@ public final class GpuBenchmark {
       text.append(line(head, columns.stream().map(series -> format(query.millis(series)))));
     }
     text.append(line("sum | ", columns.stream().map(series -> format(sum(series)))));
+    text.append(
+        line("geometric mean | ", columns.stream().map(series -> format(geometricMean(series)))));
     text.append(line("rounds | ", rounds.values().stream().map(String::valueOf)));
     List<String> problems = cases.stream().flatMap(query -> query.problems().stream()).toList();
     List<Engine> compared =
