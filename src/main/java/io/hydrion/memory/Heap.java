@@ -187,9 +187,7 @@ public final class Heap {
 
   /** Whether the committed heap and the slabs exceed the limit, so that one has to shrink. */
   public static boolean isOvercommitted() {
-    Runtime jvm = Runtime.getRuntime();
-    return HeapTrimmer.isConcurrent()
-        && jvm.totalMemory() + sum(MemoryBudget::nativeBytes) > jvm.maxMemory();
+    return HeapTrimmer.isConcurrent() && uncommittedBytes() < 0;
   }
 
   /** Releases idle pooled buffers and free slab pages. */
@@ -205,7 +203,17 @@ public final class Heap {
 
   /** Returns {@link #heldBytes} plus what running queries have reserved. */
   static long neededBytes() {
-    return heldBytes() + sum(budget -> budget.work().reservedBytes(MemoryBudget.Part.QUERIES));
+    return heldBytes() + queryBytes();
+  }
+
+  static long queryBytes() {
+    return sum(budget -> budget.work().reservedBytes(MemoryBudget.Part.QUERIES));
+  }
+
+  /** Returns the part of the limit that neither the committed heap nor the slabs take. */
+  static long uncommittedBytes() {
+    Runtime jvm = Runtime.getRuntime();
+    return jvm.maxMemory() - jvm.totalMemory() - sum(MemoryBudget::nativeBytes);
   }
 
   /** Returns {@link #heldBytes} plus the work-memory in use. */

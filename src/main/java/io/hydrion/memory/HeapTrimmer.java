@@ -3,6 +3,7 @@ package io.hydrion.memory;
 import com.sun.management.HotSpotDiagnosticMXBean;
 import java.lang.management.ManagementFactory;
 import java.lang.ref.WeakReference;
+import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongPredicate;
@@ -48,6 +49,7 @@ public final class HeapTrimmer {
   private static long endNanos = System.nanoTime();
   private static long durationNanos;
   private static final CollectionBackoff BACKOFF = new CollectionBackoff();
+  private static @Nullable HeapRoom room;
 
   /** The committed heap beyond the server's data and idle buffers, as of the last GC cycle. */
   private static long level = USUAL_BYTES;
@@ -81,6 +83,13 @@ public final class HeapTrimmer {
 
   /** Runs a garbage collection and waits for it. Does nothing in an embedded server. */
   public static synchronized void collect() {
+    if (room != null) {
+      room.close();
+    }
+    collectKeepingRoom();
+  }
+
+  private static synchronized void collectKeepingRoom() {
     if (isRunning) {
       isRequested = false;
       long beganNanos = System.nanoTime();
@@ -164,7 +173,7 @@ public final class HeapTrimmer {
     isRunning = isConcurrent || (vm != null && isOn(vm, "UseSerialGC"));
     while (isConcurrent) {
       LockSupport.parkNanos(PERIOD_NANOS);
-      trimIfWorthIt();
+      trimIfWorthIt(Objects.requireNonNull(vm));
     }
   }
 
@@ -172,10 +181,13 @@ public final class HeapTrimmer {
     return Boolean.parseBoolean(vm.getVMOption(option).getValue());
   }
 
-  private static synchronized void trimIfWorthIt() {
+  private static synchronized void trimIfWorthIt(HotSpotDiagnosticMXBean vm) {
     // What a query holds is no garbage. Shrinking the heap would only make it grow again.
     long held = Heap.neededBytes();
-    long excess = Runtime.getRuntime().totalMemory() - held;
+    room = room == null ? new HeapRoom(vm) : room;
+    long roomBytes =
+        room.update(System.nanoTime(), Heap.queryBytes(), held, Heap.uncommittedBytes());
+    long excess = Runtime.getRuntime().totalMemory() - held - (isRequested ? 0 : roomBytes);
     long usual = USUAL_BYTES + held / 3;
     // Slowly lower the baseline against which heap overhead is compared, so that memory that
     // survived the last garbage collection eventually triggers another one.
@@ -183,7 +195,10 @@ public final class HeapTrimmer {
     long urgency =
         (excess - level) / (SLACK_BYTES + held / 32) + (isRequested ? TIME_SHARE / 4 : 0);
     if (urgency > 0 && System.nanoTime() - endNanos >= TIME_SHARE * durationNanos / urgency) {
-      collect();
+      if (isRequested) {
+        room.close();
+      }
+      collectKeepingRoom();
       awaitMixedCollections(() -> Heap.usedBytes() - Heap.neededBytes() < usual);
     }
   }
