@@ -50,6 +50,15 @@ public record RowGroup(
     return convert(column, version, segments.get(at).read(from, n, scratch), scratch);
   }
 
+  /** Like {@link #read}, for some rows of the batch, which are in order and may repeat. */
+  public Vector gather(Column column, int from, int[] rows, int n, Scratch scratch) {
+    int at = find(column);
+    return at < 0
+        ? read(column, from, Math.min(Scratch.ROWS, size - from), scratch)
+            .gather(rows, n, false, scratch)
+        : convert(column, version, segments.get(at).gather(from, rows, n, scratch), scratch);
+  }
+
   /** Reads a batch of several columns. */
   Vector[] read(List<Column> wanted, int from, int n, Scratch scratch) {
     Vector[] values = new Vector[wanted.size()];

@@ -18,6 +18,8 @@ import org.jspecify.annotations.Nullable;
  * once. Values are stored with their groups, so that accumulators can be merged.
  */
 final class DistinctAccumulator extends Accumulator {
+  private static final int[] ONE_GROUP = new int[Scratch.ROWS];
+
   private final Accumulator inner;
   private final KeyTable seen;
   private final ColumnBuilder groups;
@@ -36,28 +38,15 @@ final class DistinctAccumulator extends Accumulator {
   public void add(List<Vector> arguments, int @Nullable [] of, int n, int known) {
     Vector all = arguments.getFirst();
     Scratch.Mark mark = scratch.mark();
-    long[] wide = scratch.longs();
-    for (int i = 0; i < n; i++) {
-      wide[i] = of == null ? 0 : of[i];
-    }
+    int[] groupOfEach = of == null ? ONE_GROUP : of;
     int[] numbers = scratch.ints();
-    int next = seen.size();
-    seen.add(new Vector[] {Vector.ofLongs(Type.I64, n, wide, null), all}, n, scratch, numbers);
+    int sizeBefore = seen.size();
+    seen.add(new Vector[] {Vector.ofInts(groupOfEach, n, scratch), all}, n, scratch, numbers);
     int[] fresh = scratch.ints();
-    int count = 0;
-    for (int i = 0; i < n; i++) {
-      fresh[count] = i;
-      // New (group, value) pairs get consecutive IDs in row order, so a row is new exactly if it
-      // has the next ID.
-      boolean isNew = numbers[i] == next;
-      next += isNew ? 1 : 0;
-      count += isNew ? 1 : 0;
-    }
+    int count = KeyTable.selectNew(numbers, n, sizeBefore, fresh);
     int[] freshGroups = scratch.ints();
-    for (int i = 0; i < count; i++) {
-      freshGroups[i] = (int) wide[fresh[i]];
-      groups.append(wide[fresh[i]]);
-    }
+    Vector.gather(groupOfEach, fresh, count, freshGroups);
+    groups.append(Vector.ofInts(freshGroups, count, scratch));
     Vector firsts = all.gather(fresh, count, false, scratch);
     values.append(firsts);
     inner.add(List.of(firsts), freshGroups, count, known);
@@ -75,18 +64,24 @@ final class DistinctAccumulator extends Accumulator {
       int size = Math.min(Scratch.ROWS, theirs.size() - start);
       int[] rows = batches.ints();
       int[] mapped = batches.ints();
-      int count = 0;
-      for (int i = 0; i < size; i++) {
-        mapped[count] = of[(int) theirGroups[start + i]];
-        rows[count] = i;
-        count += mapped[count] >= 0 ? 1 : 0;
-      }
+      int count = select(theirGroups, start, size, of, rows, mapped);
       if (count > 0) {
         Vector batch = theirs.read(start, size, batches).gather(rows, count, false, batches);
         add(List.of(batch), mapped, count, known);
       }
       batches.release(mark);
     }
+  }
+
+  /** Finds the values whose groups are merged, and the groups that they get. Returns the count. */
+  private static int select(long[] theirGroups, int start, int n, int[] of, int[] rows, int[] to) {
+    int count = 0;
+    for (int i = 0; i < n; i++) {
+      to[count] = of[(int) theirGroups[start + i]];
+      rows[count] = i;
+      count += to[count] >= 0 ? 1 : 0;
+    }
+    return count;
   }
 
   @Override

@@ -43,30 +43,26 @@ public final class KeyTable {
   }
 
   /**
-   * Optimizes this table for lookups that mostly miss. No key may be added afterwards; see {@link
-   * LongTable#seal}.
-   */
-  public void seal() {
-    for (Part part : parts) {
-      part.longs.seal();
-    }
-  }
-
-  /**
-   * Renumbers the keys in ascending order, like {@link LongTable#arrange}. Returns null unless the
-   * key is a single column with contiguous values and no NULL.
-   */
-  public int @Nullable [] arrange() {
-    boolean isPossible = parts.length == 1 && parts[0].nullNumber < 0 && parts[0].longs.size() > 0;
-    return isPossible ? parts[0].longs.arrange() : null;
-  }
-
-  /**
    * Looks up the ID of each key, assigning new IDs to new keys. NULL is treated as an ordinary
    * value.
    */
   public void add(Vector[] keys, int n, Scratch scratch, int[] numbers) {
     number(keys, n, scratch, numbers, true);
+  }
+
+  /**
+   * Finds the rows with which {@link #add} has added keys, and returns their count.
+   *
+   * @param sizeBefore the table's size before that call
+   */
+  public static int selectNew(int[] numbers, int n, int sizeBefore, int[] rows) {
+    int count = 0;
+    for (int i = 0; i < n; i++) {
+      // New keys get consecutive IDs in row order, so a row is new exactly if it has the next ID.
+      rows[count] = i;
+      count += numbers[i] == sizeBefore + count ? 1 : 0;
+    }
+    return count;
   }
 
   /** Looks up the IDs of keys; -1 means that a key is absent or contains a NULL. */
@@ -80,15 +76,26 @@ public final class KeyTable {
     long[] both = pairs.length == 0 ? new long[0] : scratch.longs();
     for (int part = 1; part < parts.length; part++) {
       parts[part].number(keys[part], n, scratch, next, add);
-      // If either ID is -1 (not found), the packed pair is negative, so it matches no stored pair.
-      for (int i = 0; i < n; i++) {
-        both[i] = (long) numbers[i] << 32 | next[i];
-      }
+      pair(numbers, next, n, both);
       if (add) {
         pairs[part - 1].add(both, n, numbers);
       } else {
         pairs[part - 1].find(both, n, numbers);
       }
+    }
+  }
+
+  /**
+   * Maps pairs of IDs to distinct longs, and small pairs to small ones, which need no hashing
+   * (Szudzik's pairing function). If either ID is -1, so is the result.
+   */
+  private static void pair(int[] first, int[] second, int n, long[] to) {
+    for (int i = 0; i < n; i++) {
+      long a = first[i];
+      long b = second[i];
+      long isLess = (a - b) >> 63;
+      long larger = a + ((b - a) & isLess);
+      to[i] = (larger * larger + a + (b & ~isLess)) | ((a | b) >> 63);
     }
   }
 
@@ -192,12 +199,15 @@ public final class KeyTable {
 
     private void numberStrings(Vector keys, int n, int[] numbers, boolean add) {
       StringPool from = keys.pool();
-      boolean remember = from.size() <= MEMO_MAX && keys.entries() != null;
+      int[] entries = keys.entries();
+      boolean remember = from.size() <= MEMO_MAX && entries != null;
       if (remember && from != pool) {
         pool = from;
-        memo = new int[from.size() + 1];
+        memo = memo.length > from.size() ? memo : new int[from.size() + 1];
+        Arrays.fill(memo, 0, from.size() + 1, 0);
       }
-      for (int i = 0; i < n; i++) {
+      int first = entries != null && remember ? recall(memo, entries, n, numbers) : 0;
+      for (int i = first; i < n; i++) {
         int entry = keys.entry(i);
         if (remember && memo[entry] > 0) {
           numbers[i] = memo[entry] - 1;
@@ -208,6 +218,15 @@ public final class KeyTable {
           memo[entry] = numbers[i] + 1;
         }
       }
+    }
+
+    /** Copies the cached IDs, and returns the first row that has none. */
+    private static int recall(int[] memo, int[] entries, int n, int[] numbers) {
+      int i = 0;
+      for (; i < n && memo[entries[i]] > 0; i++) {
+        numbers[i] = memo[entries[i]] - 1;
+      }
+      return i;
     }
   }
 }

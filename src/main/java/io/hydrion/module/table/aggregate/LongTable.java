@@ -3,31 +3,34 @@ package io.hydrion.module.table.aggregate;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.util.SeededHash;
+import java.util.Arrays;
 import java.util.concurrent.ThreadLocalRandom;
-import org.jspecify.annotations.Nullable;
 
 /** A set of longs, numbered from 0 in insertion order. */
-public final class LongTable {
+final class LongTable {
   /*
-   * While the keys are dense, the array `direct` has an entry for each possible key, so no hashing
-   * is needed. Otherwise the table uses open addressing and is at most half full. Each slot holds
-   * two longs, the key and its number plus one, so that a lookup touches one cache line.
+   * While the keys are dense, they index pages of their numbers plus one, so no hashing is needed.
+   * Only pages with a key are allocated, because a thread that groups sorted rows sees a few dense
+   * stretches of a long range. Otherwise the table uses open addressing and is at most half full.
+   * Each slot holds two longs, the key and its number plus one, so that a lookup touches one cache
+   * line.
    *
-   * The array may have up to eight entries per key, which is the least memory that the hash slots
-   * would use. A small array is always allowed.
+   * The pages may have up to eight entries per key, which is the least memory that the hash slots
+   * would use. A small range is always allowed.
    */
+
+  static final int PAGE_BITS = 10;
+  private static final int PAGE = 1 << PAGE_BITS;
+  private static final int[] EMPTY_PAGE = new int[PAGE];
+
   private static final int DIRECT_SMALL = 1 << 16;
+  private static final int DIRECT_PER_KEY = 8;
 
-  public static final int DIRECT_PER_KEY = 8;
-
-  /** The maximum length of the direct-indexed array used for dense keys. */
+  /** The maximum number of entries in all pages. */
   private static final int DIRECT_MAX = 1 << 28;
 
-  /**
-   * The maximum number of bits in the key presence bitmap: 2 MiB, so that it stays in the CPU
-   * cache.
-   */
-  private static final int BITS_MAX = 1 << 24;
+  /** This many pages are allowed for any number of keys, if there are no long gaps. */
+  private static final int FEW_PAGES = 16;
 
   private static final int FIRST_SLOTS = 1 << 10;
 
@@ -44,20 +47,12 @@ public final class LongTable {
   private long high = Long.MIN_VALUE;
 
   private boolean isDirect = true;
-  private int[] direct = {};
-  private long base;
-
-  /** Whether each key's ID is simply its offset from the smallest key. */
-  private boolean isArranged;
+  private int[][] pages = {};
+  private long firstPage;
+  private int pageCount;
 
   private long[] slots = {};
   private int shift;
-
-  /**
-   * A presence bitmap over the key range, which avoids probing the hash table for absent keys.
-   * Empty if unused.
-   */
-  private long[] present = {};
 
   LongTable(Budget memory) {
     this.memory = memory;
@@ -69,123 +64,62 @@ public final class LongTable {
 
   /** Looks up the ID of each key, assigning new IDs to new keys. */
   void add(long[] keys, int n, int[] numbers) {
-    long least = Long.MAX_VALUE;
-    long most = Long.MIN_VALUE;
-    for (int i = 0; i < n; i++) {
-      least = Math.min(least, keys[i]);
-      most = Math.max(most, keys[i]);
+    if (!isDirect && !hasRoom(n) && isDense()) {
+      indexAll();
     }
-    if (least < low || most > high) {
-      low = Math.min(least, low);
-      high = Math.max(most, high);
-      if (isDirect) {
-        widen();
-      }
+    if (isDirect && !addDirect(keys, n, numbers)) {
+      hashAll();
     }
-    if (isDirect) {
-      addDirect(keys, n, numbers);
-    } else {
+    if (!isDirect) {
       reserve(n);
-      if (isDirect) {
-        addDirect(keys, n, numbers);
-      } else {
-        addHashed(keys, n, numbers);
-      }
+      addHashed(keys, n, numbers);
     }
   }
 
   /** Looks up the IDs of keys; -1 means that a key is absent. */
   void find(long[] keys, int n, int[] numbers) {
-    if (isArranged) {
-      findArranged(keys, n, numbers);
-    } else if (isDirect) {
+    if (isDirect) {
       findDirect(keys, n, numbers);
-    } else if (present.length > 0) {
-      findPresent(keys, n, numbers);
     } else {
       findHashed(keys, n, numbers);
     }
   }
 
-  /**
-   * Renumbers the keys in ascending order if they form a contiguous range, so that lookups need no
-   * table. No key may be added afterwards.
-   *
-   * @return the old numbers in the order of the new ones, or null if the range has gaps
-   */
-  int @Nullable [] arrange() {
-    if (!isDirect || high - low + 1 != size) {
-      return null;
-    }
-    memory.reserve(4L * size);
-    int[] old = new int[size];
-    for (int i = 0; i < size; i++) {
-      old[i] = direct[(int) (low + i - base)] - 1;
-    }
-    memory.release(4L * direct.length);
-    direct = new int[0];
-    isArranged = true;
-    return old;
-  }
-
-  /**
-   * Builds a presence bitmap to speed up lookups that mostly miss. No key may be added afterwards.
-   */
-  void seal() {
-    if (isDirect || Long.compareUnsigned(high - low, BITS_MAX) >= 0) {
-      return;
-    }
-    int words = (int) (high - low) / Long.SIZE + 1;
-    memory.reserve(8L * words);
-    present = new long[words];
-    for (int i = 0; i < slots.length; i += 2) {
-      if (slots[i + 1] != 0) {
-        int at = (int) (slots[i] - low);
-        present[at >>> 6] |= 1L << at;
+  /** Returns false at the first key that would make the pages too sparse. */
+  private boolean addDirect(long[] keys, int n, int[] numbers) {
+    for (int i = 0; i < n; i++) {
+      long key = keys[i];
+      int[] page = pageOf(key);
+      int at = (int) key & (PAGE - 1);
+      if (page[at] == 0) {
+        include(key);
+        if (page == EMPTY_PAGE) {
+          if (!mayAddPage()) {
+            return false;
+          }
+          page = addPage(key);
+        }
+        page[at] = ++size;
       }
+      numbers[i] = page[at] - 1;
     }
-  }
-
-  private void findPresent(long[] keys, int n, int[] numbers) {
-    long[] bits = present;
-    long first = low;
-    for (int i = 0; i < n; i++) {
-      long at = keys[i] - first;
-      boolean isPresent = at >>> 6 < bits.length && (bits[(int) (at >>> 6)] >>> at & 1) != 0;
-      numbers[i] = isPresent ? findHashed(keys[i]) : -1;
-    }
-  }
-
-  private void findArranged(long[] keys, int n, int[] numbers) {
-    long first = low;
-    int end = size;
-    for (int i = 0; i < n; i++) {
-      long at = keys[i] - first;
-      numbers[i] = at >= 0 && at < end ? (int) at : -1;
-    }
-  }
-
-  private void addDirect(long[] keys, int n, int[] numbers) {
-    int[] places = direct;
-    long first = base;
-    for (int i = 0; i < n; i++) {
-      int at = (int) (keys[i] - first);
-      int number = places[at];
-      if (number == 0) {
-        number = ++size;
-        places[at] = number;
-      }
-      numbers[i] = number - 1;
-    }
+    return true;
   }
 
   private void findDirect(long[] keys, int n, int[] numbers) {
-    int[] places = direct;
-    long first = base;
     for (int i = 0; i < n; i++) {
-      long at = keys[i] - first;
-      numbers[i] = at >= 0 && at < places.length ? places[(int) at] - 1 : -1;
+      numbers[i] = pageOf(keys[i])[(int) keys[i] & (PAGE - 1)] - 1;
     }
+  }
+
+  private int[] pageOf(long key) {
+    long at = (key >> PAGE_BITS) - firstPage;
+    return at >= 0 && at < pages.length ? pages[(int) at] : EMPTY_PAGE;
+  }
+
+  private void include(long key) {
+    low = Math.min(low, key);
+    high = Math.max(high, key);
   }
 
   private void addHashed(long[] keys, int n, int[] numbers) {
@@ -200,6 +134,7 @@ public final class LongTable {
       if (table[2 * slot + 1] == 0) {
         table[2 * slot] = key;
         table[2 * slot + 1] = ++size;
+        include(key);
       }
       numbers[i] = (int) table[2 * slot + 1] - 1;
     }
@@ -225,63 +160,73 @@ public final class LongTable {
     return (int) (((key ^ key >>> 32) * factor) >>> shift);
   }
 
-  /**
-   * Returns the length that a direct-indexed array would need to cover all keys, or -1 if the keys
-   * are too sparse.
-   */
-  private long range() {
+  /** Whether the whole range of the keys may have pages. */
+  private boolean isDense() {
     long range = high - low + 1;
-    long allowed = Math.max(DIRECT_SMALL, (long) DIRECT_PER_KEY * size);
-    return range > 0 && range <= Math.min(allowed, DIRECT_MAX) ? range : -1;
+    return range > 0 && range <= Math.clamp((long) DIRECT_PER_KEY * size, DIRECT_SMALL, DIRECT_MAX);
   }
 
-  /**
-   * Grows the direct-indexed array to cover all keys, or switches to hashing if they are too
-   * sparse.
-   */
+  private boolean mayAddPage() {
+    long pagesMax = Math.clamp((long) DIRECT_PER_KEY * size / PAGE, FEW_PAGES, DIRECT_MAX / PAGE);
+    return isDense() || (pageCount < pagesMax && pagesInRange() <= Math.max(PAGE, size));
+  }
+
+  private long pagesInRange() {
+    return (high >> PAGE_BITS) - (low >> PAGE_BITS) + 1;
+  }
+
+  private int[] addPage(long key) {
+    long number = key >> PAGE_BITS;
+    if (number < firstPage || number - firstPage >= pages.length) {
+      widen();
+    }
+    memory.reserve(4L * PAGE);
+    pageCount++;
+    int[] page = new int[PAGE];
+    pages[(int) (number - firstPage)] = page;
+    return page;
+  }
+
+  /** Covers all keys, with spare room on both sides, so that sequential keys rarely need more. */
   private void widen() {
-    long range = range();
-    if (range < 0) {
-      hashAll();
-      return;
-    }
-    if (low >= base && high - base < direct.length) {
-      return;
-    }
-    growDirect(range);
-  }
-
-  /**
-   * Grows the direct-indexed array with spare capacity on both sides, so that sequential keys
-   * rarely force it to grow again.
-   */
-  private void growDirect(long range) {
-    long length = Math.min(2 * range, DIRECT_MAX);
-    long first = low - (length - range) / 2;
-    first = first > low ? Long.MIN_VALUE : first;
-    memory.reserve(4 * length);
-    int[] wider = new int[(int) length];
-    for (int i = 0; i < direct.length; i++) {
-      if (direct[i] != 0) {
-        wider[(int) (base + i - first)] = direct[i];
+    int needed = (int) pagesInRange();
+    long first = (low >> PAGE_BITS) - needed / 2;
+    memory.reserve(8L * (2L * needed - pages.length));
+    int[][] wider = new int[2 * needed][];
+    Arrays.fill(wider, EMPTY_PAGE);
+    for (int i = 0; i < pages.length; i++) {
+      if (pages[i] != EMPTY_PAGE) {
+        wider[(int) (firstPage + i - first)] = pages[i];
       }
     }
-    memory.release(4L * direct.length);
-    direct = wider;
-    base = first;
+    pages = wider;
+    firstPage = first;
   }
 
   private void hashAll() {
-    int[] numbers = direct;
     isDirect = false;
-    direct = new int[0];
-    allocate(Math.max(FIRST_SLOTS, Integer.highestOneBit(Math.max(1, size)) * 4));
-    for (int i = 0; i < numbers.length; i++) {
-      if (numbers[i] != 0) {
-        put(base + i, numbers[i]);
+    allocate(Math.clamp(4L * Integer.highestOneBit(size), FIRST_SLOTS, SLOTS_MAX));
+    for (int i = 0; i < pages.length; i++) {
+      for (int at = 0; pages[i] != EMPTY_PAGE && at < PAGE; at++) {
+        if (pages[i][at] != 0) {
+          put(((firstPage + i) << PAGE_BITS) + at, pages[i][at]);
+        }
       }
     }
-    memory.release(4L * numbers.length);
+    releasePages();
+  }
+
+  private void indexAll() {
+    isDirect = true;
+    for (int i = 0; i < slots.length; i += 2) {
+      if (slots[i + 1] != 0) {
+        int[] page = pageOf(slots[i]);
+        page = page == EMPTY_PAGE ? addPage(slots[i]) : page;
+        page[(int) slots[i] & (PAGE - 1)] = (int) slots[i + 1];
+      }
+    }
+    memory.release(8L * slots.length);
+    slots = new long[0];
   }
 
   private void allocate(int count) {
@@ -300,47 +245,41 @@ public final class LongTable {
     slots[2 * slot + 1] = number;
   }
 
-  /**
-   * Makes the hash table large enough for more keys, or switches to a direct-indexed array if the
-   * keys have become dense.
-   */
+  private boolean hasRoom(int more) {
+    return 2L * (size + more) <= slots.length / 2;
+  }
+
+  /** Makes the hash table large enough for more keys. */
   private void reserve(int more) {
-    if (2L * (size + more) <= slots.length / 2) {
+    if (hasRoom(more)) {
       return;
     }
     long[] old = slots;
-    long range = range();
-    if (range > 0) {
-      isDirect = true;
-      slots = new long[0];
-      growDirect(range);
-      for (int i = 0; i < old.length; i += 2) {
-        if (old[i + 1] != 0) {
-          direct[(int) (old[i] - base)] = (int) old[i + 1];
-        }
-      }
-    } else {
-      int count = old.length;
-      while (2L * (size + more) > count && count < SLOTS_MAX) {
-        count *= 2;
-      }
-      if (old.length / 2 >= SLOTS_MAX) {
-        throw NoMemoryException.forWork("a query can't have more than 2^28 groups or join keys");
-      }
-      allocate(count);
-      for (int i = 0; i < old.length; i += 2) {
-        if (old[i + 1] != 0) {
-          put(old[i], old[i + 1]);
-        }
+    int count = old.length;
+    while (2L * (size + more) > count && count < SLOTS_MAX) {
+      count *= 2;
+    }
+    if (old.length / 2 >= SLOTS_MAX) {
+      throw NoMemoryException.forWork("a query can't have more than 2^28 groups or join keys");
+    }
+    allocate(count);
+    for (int i = 0; i < old.length; i += 2) {
+      if (old[i + 1] != 0) {
+        put(old[i], old[i + 1]);
       }
     }
     memory.release(8L * old.length);
   }
 
+  private void releasePages() {
+    memory.release(4L * PAGE * pageCount + 8L * pages.length);
+    pages = new int[0][];
+    pageCount = 0;
+  }
+
   void release() {
-    memory.release(8L * slots.length + 4L * direct.length + 8L * present.length);
-    present = new long[0];
+    releasePages();
+    memory.release(8L * slots.length);
     slots = new long[0];
-    direct = new int[0];
   }
 }

@@ -6,119 +6,159 @@ import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.encoding.OpenSegment;
+import io.hydrion.module.table.expression.Expression.Input;
 import java.util.Arrays;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
-/** The right side of a join, held in memory and indexed by key. Immutable once built. */
+/** The side of a join that is held in memory and indexed by key. Immutable once built. */
 final class BuildSide {
   /**
    * A join's build side with fewer rows than this fits in the CPU cache, so reordering its rows
    * gains nothing.
    */
-  private static final int LARGE = 1 << 16;
+  static final int LARGE = 1 << 16;
+
+  private static final int[] NONE = {};
 
   private final Budget memory;
   private final DataChunk rows;
 
-  /** The columns of the join's build side, followed by its join keys. */
   final Vector[] columns;
-
   final int size;
 
-  /** Maps each join key to an ID. Empty if the join has no keys. */
-  final KeyTable keys;
+  /** The values of the first key, if they suit a bitmap. It rules out most rows without a match. */
+  final @Nullable KeyBitmap bitmap;
 
-  /**
-   * Chains the rows with equal join keys: {@code last} holds each key's last row, and {@code
-   * before} each row's predecessor, or -1. Both are empty if the keys are unique, because a row's
-   * index then equals its key's ID.
-   */
-  final int[] last;
+  /** Maps each key to an ID. Null if there are no keys, or the bitmap's ranks are the IDs. */
+  final @Nullable KeyTable table;
 
-  final int[] before;
+  /** The last row with each ID. Empty if the IDs are the rows' indexes. */
+  private int[] last = NONE;
 
-  private final long taken;
+  /** Each row's predecessor with the same key, or -1. Empty if the keys are unique. */
+  private int[] before = NONE;
 
-  /** Builds the hash table from rows whose last columns are the join keys. No key may be NULL. */
-  BuildSide(DataChunk rows, List<Type> keyTypes, Query query) {
+  /** Indexes rows by some of their columns. A row with a NULL key is never found. */
+  BuildSide(DataChunk rows, List<Input> keyColumns, Query query) {
     memory = query.budget();
     this.rows = rows;
-    columns = rows.vectors();
     size = rows.size();
-    keys = new KeyTable(keyTypes.isEmpty() ? List.of(Type.I64) : keyTypes, memory);
-    if (keyTypes.isEmpty()) {
-      last = new int[0];
-      before = last;
-      taken = 0;
-      return;
+    Vector[] all = rows.vectors();
+    List<Vector> keys = keyColumns.stream().map(key -> all[key.column()]).toList();
+    bitmap = keys.isEmpty() ? null : KeyBitmap.of(keys.getFirst(), memory);
+    table =
+        keys.size() > (bitmap == null ? 0 : 1)
+            ? new KeyTable(keys.stream().map(Vector::type).toList(), memory)
+            : null;
+    if (table != null) {
+      int[] ids = add(keys, table, query);
+      link(ids, table.size());
+    } else if (bitmap != null) {
+      link(rank(keys.getFirst().longs(), bitmap), bitmap.size());
+      if (bitmap.isContiguous() && isUnique() && last.length >= LARGE) {
+        arrange(all);
+      }
     }
+    columns = rows.vectors();
+  }
+
+  private int[] add(List<Vector> keys, KeyTable to, Query query) {
     memory.reserve(4L * size);
-    int[] numbers = new int[size];
-    Scratch scratch = new Scratch();
+    int[] ids = new int[size];
+    Scratch scratch = query.takeScratch();
     for (int from = 0; from < size; from += Scratch.ROWS) {
       query.check();
       Scratch.Mark mark = scratch.mark();
       int n = Math.min(Scratch.ROWS, size - from);
-      Vector[] batch = new Vector[keyTypes.size()];
+      Vector[] batch = new Vector[keys.size()];
       for (int i = 0; i < batch.length; i++) {
-        Vector column = columns[columns.length - batch.length + i];
-        batch[i] = new OpenSegment(column, 0).read(from, n, scratch);
+        batch[i] = new OpenSegment(keys.get(i), 0).read(from, n, scratch);
       }
       int[] found = scratch.ints();
-      keys.add(batch, n, scratch, found);
-      System.arraycopy(found, 0, numbers, from, n);
+      to.add(batch, n, scratch, found);
+      System.arraycopy(found, 0, ids, from, n);
       scratch.release(mark);
     }
-    keys.seal();
-    if (keys.size() == size) {
+    query.giveBack(scratch);
+    return ids;
+  }
+
+  private int[] rank(long[] keys, KeyBitmap among) {
+    memory.reserve(4L * size);
+    int[] ids = new int[size];
+    for (int i = 0; i < ids.length; i++) {
+      ids[i] = among.rank(keys[i]);
+    }
+    return ids;
+  }
+
+  /** Chains the rows with equal IDs. The links replace the IDs in their array. */
+  private void link(int[] ids, int idCount) {
+    if (!isIdentity(ids)) {
+      memory.reserve(4L * idCount);
+      last = new int[idCount];
+      Arrays.fill(last, -1);
+      for (int i = 0; i < ids.length; i++) {
+        int id = ids[i];
+        ids[i] = last[id];
+        last[id] = i;
+      }
+    }
+    if (idCount < size) {
+      before = ids;
+    } else {
       memory.release(4L * size);
-      taken = 0;
-      last = new int[0];
-      before = last;
-      if (size >= LARGE) {
-        arrange(columns.length - keyTypes.size());
-      }
-      return;
-    }
-    memory.reserve(4L * keys.size());
-    taken = 4L * size + 4L * keys.size();
-    last = new int[keys.size()];
-    Arrays.fill(last, -1);
-    // Reuse the array of key IDs for the chain links: a row's ID is not needed once the row is
-    // linked.
-    before = numbers;
-    for (int i = 0; i < size; i++) {
-      int key = numbers[i];
-      before[i] = last[key];
-      last[key] = i;
     }
   }
 
-  /**
-   * Reorders the rows by join key if the keys are contiguous, so that probes can compute a row's
-   * position without a table lookup.
-   */
-  private void arrange(int width) {
-    for (int i = 0; i < width; i++) {
-      if (columns[i].type().storage() == Type.Storage.BYTES) {
-        return; // reordering strings would cost more than it saves
-      }
+  private static boolean isIdentity(int[] ids) {
+    int i = 0;
+    while (i < ids.length && ids[i] == i) {
+      i++;
     }
-    int[] order = keys.arrange();
-    if (order != null) {
-      rows.arrange(order, width, memory);
-      System.arraycopy(rows.vectors(), 0, columns, 0, width);
-      memory.release(4L * order.length);
+    return i == ids.length;
+  }
+
+  /** Reorders the rows by their unique IDs, which saves each probe a cache miss. */
+  private void arrange(Vector[] all) {
+    // Reordering strings would cost more than it saves.
+    if (Arrays.stream(all).noneMatch(column -> column.type().storage() == Type.Storage.BYTES)) {
+      rows.arrange(last, all.length, memory);
+      memory.release(4L * last.length);
+      last = NONE;
     }
   }
 
+  /** Replaces the IDs of keys by their last rows. */
+  void toLastRows(int[] ids, int n) {
+    if (last.length > 0) {
+      Vector.gather(last, ids, n, ids);
+    }
+  }
+
+  /** Returns the previous row with the same key, or -1. Without keys, that is any row. */
+  int before(int row) {
+    return before.length > 0 ? before[row] : hasKeys() ? -1 : row - 1;
+  }
+
+  private boolean hasKeys() {
+    return bitmap != null || table != null;
+  }
+
+  /** Whether no row can have several matches. */
   boolean isUnique() {
-    return last.length == 0;
+    return hasKeys() ? before.length == 0 : size <= 1;
   }
 
   void release() {
-    memory.release(taken);
-    keys.release();
+    memory.release(4L * last.length + 4L * before.length);
+    if (bitmap != null) {
+      memory.release(bitmap.memoryBytes());
+    }
+    if (table != null) {
+      table.release();
+    }
     rows.release();
   }
 }

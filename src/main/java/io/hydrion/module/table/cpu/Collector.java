@@ -2,7 +2,6 @@ package io.hydrion.module.table.cpu;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.memory.Budget;
-import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.plan.Field;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,9 +17,10 @@ final class Collector implements Stage.Factory {
   private final List<Field> fields;
   private final Budget memory;
   private final long wanted;
+  private final int chunkRows;
   private final AtomicLong collected = new AtomicLong();
 
-  /** The rows of each morsel. A chunk has about a batch, so that its arrays seldom have to grow. */
+  /** The rows of each morsel. The chunks are small, so that their arrays seldom have to grow. */
   @GuardedBy("this")
   private final TreeMap<Long, MorselRows> morsels = new TreeMap<>();
 
@@ -33,8 +33,10 @@ final class Collector implements Stage.Factory {
    * Creates a collector.
    *
    * @param wanted the number of rows after which no more input is requested; more may still arrive
+   * @param chunkRows the size from which a chunk takes no further batch
    */
-  Collector(List<Field> fields, Budget memory, long wanted) {
+  Collector(List<Field> fields, Budget memory, long wanted, int chunkRows) {
+    this.chunkRows = chunkRows;
     this.fields = fields;
     this.memory = memory;
     this.wanted = wanted;
@@ -52,7 +54,7 @@ final class Collector implements Stage.Factory {
         rows = morsels.computeIfAbsent(worker.morsel, morsel -> new MorselRows());
       }
       if (rows.size < wanted) {
-        if (rows.chunks.isEmpty() || rows.chunks.getLast().size() >= Scratch.ROWS) {
+        if (rows.chunks.isEmpty() || rows.chunks.getLast().size() >= chunkRows) {
           rows.chunks.add(new DataChunk(fields, memory));
         }
         rows.chunks.getLast().append(batch);

@@ -1,11 +1,13 @@
 package io.hydrion.module.table.cpu;
 
 import io.hydrion.module.table.RowGroup;
+import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.expression.Batch;
 import io.hydrion.module.table.expression.Evaluator;
 import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expression.Input;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.Rewriter;
 import io.hydrion.module.table.plan.Estimates;
@@ -48,6 +50,9 @@ public final class CpuEngine {
    */
   private static final int INLINE_ROWS_MAX = 256;
 
+  /** Rows that will be concatenated are collected in pieces of at least this many. */
+  private static final int PIECE_ROWS = 64;
+
   private final Query query;
   private final Estimates estimates = new Estimates();
 
@@ -61,11 +66,21 @@ public final class CpuEngine {
   private final Plan root;
   private final boolean keepsOrder;
 
+  /** How many threads the scan of a small table should keep busy. */
+  private final int scanThreads;
+
   private CpuEngine(Plan root, Query query) {
     this.root = root;
     usesLeft = Plan.Shared.uses(root);
     keepsOrder = RowOrder.matters(root);
     this.query = keepsOrder ? query.onOneThread() : query;
+    // A query on small tables alone is short anyway, and on one thread its result is repeatable.
+    boolean isLarge =
+        this.query.threads() > 1
+            && root.nodes().stream()
+                .anyMatch(
+                    node -> node instanceof Scan scan && scan.table().liveRows() > RowGroup.ROWS);
+    scanThreads = isLarge ? query.threads() : 1;
   }
 
   /**
@@ -102,7 +117,7 @@ public final class CpuEngine {
 
   /** How many rows a scan reads, after an index or the bounds of row groups have ruled some out. */
   public static long rowsToScan(Scan scan) {
-    return new ScanSource(scan).rows();
+    return new ScanSource(scan, 1).rows();
   }
 
   /** Returns false if the bounds of a row group rule out a scan's filter. */
@@ -111,7 +126,8 @@ public final class CpuEngine {
   }
 
   private Collector collect() {
-    Collector collector = new Collector(root.fields(), query.budget(), Long.MAX_VALUE);
+    Collector collector =
+        new Collector(root.fields(), query.budget(), Long.MAX_VALUE, Scratch.ROWS);
     run(root, collector, () -> true);
     // A use never runs if it is below LIMIT 0 or a condition that is never true.
     sharedRows.values().forEach(DataChunk::release);
@@ -127,7 +143,7 @@ public final class CpuEngine {
     }
     switch (plan) {
       case Scan scan -> {
-        PipelineSource source = new ScanSource(scan);
+        PipelineSource source = new ScanSource(scan, scanThreads);
         MorselScheduler.run(
             query, source, worker -> filter(scan.filter(), to.create(worker)), demand);
       }
@@ -137,7 +153,7 @@ public final class CpuEngine {
       case Filter filter ->
           run(filter.input(), worker -> filter(filter.condition(), to.create(worker)), demand);
       case Project project ->
-          run(project.input(), worker -> project(project, to.create(worker)), demand);
+          run(project.input(), worker -> project(project.expressions(), to.create(worker)), demand);
       case Join join -> join(join, to, demand);
       case Aggregate aggregate -> aggregate(aggregate, to, demand);
       case Distinct distinct -> {
@@ -174,9 +190,8 @@ public final class CpuEngine {
     };
   }
 
-  private static Stage project(Project project, Stage next) {
-    Evaluator[] columns =
-        project.expressions().stream().map(Evaluator::of).toArray(Evaluator[]::new);
+  static Stage project(List<Expression> expressions, Stage next) {
+    Evaluator[] columns = expressions.stream().map(Evaluator::of).toArray(Evaluator[]::new);
     return batch ->
         next.accept(
             new Batch(batch.size(), columns.length, batch.scratch()) {
@@ -184,15 +199,20 @@ public final class CpuEngine {
               protected Vector load(int column) {
                 return columns[column].evaluate(batch);
               }
+
+              @Override
+              protected Vector load(int column, int[] rows, int n) {
+                return expressions.get(column) instanceof Input input
+                    ? batch.gather(input.column(), rows, n)
+                    : super.load(column, rows, n);
+              }
             });
   }
 
   private void shared(Plan.Shared shared, Stage.Factory to, MorselScheduler.Demand demand) {
     DataChunk rows = sharedRows.get(shared.id());
     if (rows == null) {
-      Collector inOrder = new Collector(shared.fields(), query.budget(), Long.MAX_VALUE);
-      run(shared.input(), inOrder, () -> true);
-      rows = DataChunk.concat(inOrder.chunks(), shared.fields(), query.budget());
+      rows = materialize(shared.input(), () -> true);
       sharedRows.put(shared.id(), rows);
     }
     MorselScheduler.run(query, new ChunkSource(rows.vectors(), rows.size()), to, demand);
@@ -230,7 +250,7 @@ public final class CpuEngine {
       hashJoin(join, to, demand);
       return;
     }
-    DataChunk rows = materialize(reduction.small());
+    DataChunk rows = materialize(reduction.small(), MorselScheduler.Demand.UNORDERED);
     smallSides.put(reduction.small(), rows);
     hashJoin(reduction.join(), to, demand);
     smallSides.remove(reduction.small());
@@ -238,42 +258,54 @@ public final class CpuEngine {
   }
 
   private void hashJoin(Join join, Stage.Factory to, MorselScheduler.Demand demand) {
-    Plan right = join.right();
-    List<Type> types = join.rightKeys().stream().map(Expression::type).toList();
-    List<Expression> columns = new ArrayList<>(right.columns());
-    columns.addAll(join.rightKeys());
-    List<String> names = new ArrayList<>(right.fields().stream().map(Field::name).toList());
-    types.forEach(type -> names.add(""));
+    boolean mayReorder = !keepsOrder && demand.equals(MorselScheduler.Demand.UNORDERED);
+    if (mayReorder && SwappedJoin.isWorthwhile(join, estimates)) {
+      Keyed left = withKeys(join.left(), join.leftKeys());
+      BuildSide build = new BuildSide(materialize(left.plan, demand), left.keys, query);
+      SwappedJoin swapped = new SwappedJoin(join, build, query, to);
+      run(join.right(), swapped, demand);
+      swapped.finish();
+      return;
+    }
     // A NULL join key matches nothing.
     List<Expression> known =
         join.rightKeys().stream().map(key -> Expressions.not(Expressions.isNull(key))).toList();
-    Plan rows = new Project(new Filter(right, Expressions.and(known)), columns, names);
-    DataChunk all = materialize(rows);
-    if (!keepsOrder
-        && demand.equals(MorselScheduler.Demand.UNORDERED)
-        && PartitionedJoin.isWorthwhile(join, all)) {
-      PartitionedJoin partitioned = new PartitionedJoin(join, rows, all, query, to);
+    Keyed right = withKeys(new Filter(join.right(), Expressions.and(known)), join.rightKeys());
+    DataChunk all = materialize(right.plan, MorselScheduler.Demand.UNORDERED);
+    if (mayReorder && PartitionedJoin.isWorthwhile(right.keys, all)) {
+      PartitionedJoin partitioned =
+          new PartitionedJoin(join, right.plan.fields(), right.keys.getFirst(), all, query, to);
       run(join.left(), partitioned, demand);
       partitioned.finish();
       return;
     }
-    BuildSide build = new BuildSide(all, types, query);
+    BuildSide build = new BuildSide(all, right.keys, query);
     run(join.left(), worker -> new Probe(join, build, query, to.create(worker)), demand);
     build.release();
   }
 
-  /** Runs a plan and collects all its rows in memory, in any order. */
-  private DataChunk materialize(Plan plan) {
-    ConcurrentLinkedQueue<DataChunk> chunks = new ConcurrentLinkedQueue<>();
-    run(
-        plan,
-        worker -> {
-          DataChunk chunk = new DataChunk(plan.fields(), query.budget());
-          chunks.add(chunk);
-          return chunk::append;
-        },
-        MorselScheduler.Demand.UNORDERED);
-    return DataChunk.concat(new ArrayList<>(chunks), plan.fields(), query.budget());
+  /** The input of a join, with its keys among its columns. */
+  private record Keyed(Plan plan, List<Input> keys) {}
+
+  /** Appends those keys to a plan's columns that are none of them yet. */
+  private static Keyed withKeys(Plan plan, List<Expression> keys) {
+    List<Expression> columns = new ArrayList<>(plan.columns());
+    List<Input> places = new ArrayList<>();
+    for (Expression key : keys) {
+      if (!columns.contains(key)) {
+        columns.add(key);
+      }
+      places.add(new Input(columns.indexOf(key), key.type()));
+    }
+    return new Keyed(new Project(plan, columns, Collections.nCopies(columns.size(), "")), places);
+  }
+
+  /** Runs a plan and collects all its rows in memory, in the order of their morsels. */
+  private DataChunk materialize(Plan plan, MorselScheduler.Demand demand) {
+    List<Field> fields = plan.fields();
+    Collector collector = new Collector(fields, query.budget(), Long.MAX_VALUE, PIECE_ROWS);
+    run(plan, collector, demand);
+    return DataChunk.concat(collector.chunks(), fields, query.budget());
   }
 
   private void aggregate(Aggregate aggregate, Stage.Factory to, MorselScheduler.Demand demand) {
@@ -289,15 +321,14 @@ public final class CpuEngine {
     if (all.isEmpty()) {
       all.add(new Groups(aggregate, new QueryWorker(query)));
     }
-    for (Groups groups : all.size() == 1 ? List.of(all.remove()) : merge(aggregate, all)) {
-      int size = groups.size();
-      Vector[] columns = groups.finish(aggregate.fields(), query.budget());
-      MorselScheduler.run(query, new ChunkSource(columns, size), to, demand);
+    for (ChunkSource rows :
+        all.size() == 1 ? List.of(all.remove().finish()) : merge(aggregate, all)) {
+      MorselScheduler.run(query, rows, to, demand);
     }
   }
 
   /** Merges the groups of all workers. Large sets are partitioned and merged in parallel. */
-  private List<Groups> merge(Aggregate aggregate, Collection<Groups> all) {
+  private List<ChunkSource> merge(Aggregate aggregate, Collection<Groups> all) {
     long total = 0;
     for (Groups groups : all) {
       total += groups.size();
@@ -319,7 +350,9 @@ public final class CpuEngine {
         };
     MorselScheduler.run(query, source, worker -> batch -> {}, () -> true);
     all.forEach(Groups::release);
-    return List.of(merged);
+    ChunkSource[] rows = new ChunkSource[parts];
+    query.forEach(parts, part -> rows[part] = merged[part].finish());
+    return List.of(rows);
   }
 
   /**
@@ -390,7 +423,7 @@ public final class CpuEngine {
   private void limit(Limit limit, Stage.Factory to, MorselScheduler.Demand demand) {
     long offset = limit.offset();
     long wanted = limit.count() > Long.MAX_VALUE - offset ? Long.MAX_VALUE : offset + limit.count();
-    Collector collector = new Collector(limit.fields(), query.budget(), wanted);
+    Collector collector = new Collector(limit.fields(), query.budget(), wanted, PIECE_ROWS);
     run(limit.input(), collector, collector::needsMore);
     DataChunk rows = DataChunk.concat(collector.chunks(), limit.fields(), query.budget());
     int from = (int) Math.min(offset, rows.size());

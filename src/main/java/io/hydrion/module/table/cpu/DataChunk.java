@@ -82,9 +82,14 @@ final class DataChunk {
       return chunks.getFirst();
     }
     DataChunk all = new DataChunk(fields, memory);
-    for (DataChunk chunk : chunks) {
-      all.append(chunk.vectors(), 0, chunk.size);
-      chunk.release();
+    all.size = chunks.stream().mapToInt(DataChunk::size).sum();
+    // A column at a time, so that only one is held twice.
+    for (int i = 0; i < fields.size(); i++) {
+      List<ColumnBuilder> parts = new ArrayList<>();
+      for (DataChunk chunk : chunks) {
+        parts.add(chunk.columns.removeFirst());
+      }
+      all.columns.get(i).takeAll(parts);
     }
     return all;
   }

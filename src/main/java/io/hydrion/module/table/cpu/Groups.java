@@ -15,11 +15,11 @@ import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.Field;
 import io.hydrion.module.table.plan.Plan.Aggregate;
-import java.util.Arrays;
 import java.util.List;
 
 /** The groups that one worker has found, with their aggregates. */
 final class Groups implements Stage {
+  private final Aggregate plan;
   private final QueryWorker worker;
   private final Evaluator[] keys;
   private final Evaluator[][] arguments;
@@ -28,6 +28,7 @@ final class Groups implements Stage {
   private final List<ColumnBuilder> keyValues;
 
   Groups(Aggregate plan, QueryWorker worker) {
+    this.plan = plan;
     this.worker = worker;
     Budget memory = worker.query.budget();
     keys = plan.keys().stream().map(Evaluator::of).toArray(Evaluator[]::new);
@@ -72,15 +73,7 @@ final class Groups implements Stage {
     table.add(values, n, scratch, groups);
     if (table.size() > next) {
       int[] fresh = scratch.ints();
-      int count = 0;
-      for (int i = 0; i < n; i++) {
-        // New groups get consecutive IDs in row order, so a row starts a new group exactly if it
-        // has the next ID.
-        fresh[count] = i;
-        boolean isNew = groups[i] == next;
-        next += isNew ? 1 : 0;
-        count += isNew ? 1 : 0;
-      }
+      int count = KeyTable.selectNew(groups, n, next, fresh);
       for (int i = 0; i < values.length; i++) {
         keyValues.get(i).append(values[i].gather(fresh, count, false, scratch));
       }
@@ -118,10 +111,7 @@ final class Groups implements Stage {
         values[i] = own.column(i);
       }
       int[] numbers = number(values, count, scratch);
-      Arrays.fill(groups, from, from + n, -1);
-      for (int i = 0; i < count; i++) {
-        groups[from + rows[i]] = numbers[i];
-      }
+      System.arraycopy(all.spread(rows, numbers, count), 0, groups, from, n);
       scratch.release(mark);
     }
     for (int i = 0; i < accumulators.length; i++) {
@@ -130,8 +120,11 @@ final class Groups implements Stage {
     memory.release(4L * size);
   }
 
-  /** Returns the aggregation's result columns. This object must not be used afterwards. */
-  Vector[] finish(List<Field> fields, Budget memory) {
+  /** Returns the aggregation's rows. This object must not be used afterwards. */
+  ChunkSource finish() {
+    List<Field> fields = plan.fields();
+    Budget memory = worker.query.budget();
+    int size = size();
     Vector[] columns = new Vector[fields.size()];
     for (int i = 0; i < keys.length; i++) {
       columns[i] = keyValues.get(i).view();
@@ -139,11 +132,12 @@ final class Groups implements Stage {
     table.release();
     for (int i = 0; i < accumulators.length; i++) {
       ColumnBuilder results = new ColumnBuilder(fields.get(keys.length + i).type(), memory);
-      accumulators[i].finish(size(), results);
+      results.reserve(size);
+      accumulators[i].finish(size, results);
       accumulators[i].release();
       columns[keys.length + i] = results.view();
     }
-    return columns;
+    return new ChunkSource(columns, size);
   }
 
   void release() {

@@ -98,6 +98,7 @@ final class MorselScheduler {
         source.run(morsel, worker, stage);
         yieldCpu();
       }
+      query.giveBack(worker.scratch);
     } catch (RuntimeException | Error e) {
       synchronized (this) {
         failure = failure == null ? e : failure;

@@ -1,14 +1,11 @@
 package io.hydrion.module.table.cpu;
 
-import io.hydrion.module.table.aggregate.LongTable;
 import io.hydrion.module.table.data.Type;
-import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.expression.Batch;
-import io.hydrion.module.table.plan.Plan;
+import io.hydrion.module.table.expression.Expression.Input;
+import io.hydrion.module.table.plan.Field;
 import io.hydrion.module.table.plan.Plan.Join;
-import java.util.Arrays;
 import java.util.List;
-import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentHashMap;
@@ -33,6 +30,7 @@ final class PartitionedJoin implements Stage.Factory {
   private static final long BUFFER_BYTES_PER_RIGHT_ROW = 32;
 
   private final Join join;
+  private final Input key;
   private final Query query;
   private final Stage.Factory to;
   private final long bufferBytesMax;
@@ -43,36 +41,28 @@ final class PartitionedJoin implements Stage.Factory {
   /**
    * Partitions the right side of a join.
    *
-   * @param plan the right side, with its key as the last column
-   * @param rows the rows of that plan, which this constructor releases
+   * @param rows the rows of the right side, which this constructor releases
    */
-  PartitionedJoin(Join join, Plan plan, DataChunk rows, Query query, Stage.Factory to) {
+  PartitionedJoin(
+      Join join, List<Field> fields, Input key, DataChunk rows, Query query, Stage.Factory to) {
     this.join = join;
+    this.key = key;
     this.query = query;
     this.to = to;
     bufferBytesMax = BUFFER_BYTES_PER_RIGHT_ROW * rows.size() / Partitions.COUNT / query.threads();
-    right = new Partitions(plan.fields(), plan.columns().getLast(), query.budget());
+    right = new Partitions(fields, key, query.budget());
     drain(rows, new QueryWorker(query), right);
   }
 
   /**
    * Returns whether partitioning the join pays off: the right side is large, and has a single
-   * numeric key that is too sparse for a direct-indexed array.
+   * numeric key that is too sparse for a bitmap.
    */
-  static boolean isWorthwhile(Join join, DataChunk rows) {
-    if (rows.size() < ROWS_MIN || join.rightKeys().size() != 1) {
-      return false;
-    }
-    Vector keys = rows.vectors()[join.right().fields().size()];
-    return switch (keys.type().storage()) {
-      case BYTES -> false;
-      case DOUBLE -> true;
-      case LONG -> {
-        LongSummaryStatistics bounds =
-            Arrays.stream(keys.longs(), 0, rows.size()).summaryStatistics();
-        yield ((double) bounds.getMax() - bounds.getMin()) / rows.size() > LongTable.DIRECT_PER_KEY;
-      }
-    };
+  static boolean isWorthwhile(List<Input> keys, DataChunk rows) {
+    return rows.size() >= ROWS_MIN
+        && keys.size() == 1
+        && keys.getFirst().type().storage() != Type.Storage.BYTES
+        && !KeyBitmap.fits(rows.vectors()[keys.getFirst().column()]);
   }
 
   @Override
@@ -133,8 +123,8 @@ final class PartitionedJoin implements Stage.Factory {
   }
 
   private BuildSide build(int part) {
-    List<Type> types = List.of(join.rightKeys().getFirst().type());
-    return builds.computeIfAbsent(part, unused -> new BuildSide(right.take(part), types, query));
+    return builds.computeIfAbsent(
+        part, unused -> new BuildSide(right.take(part), List.of(key), query));
   }
 
   private static void drain(DataChunk rows, QueryWorker worker, Stage to) {

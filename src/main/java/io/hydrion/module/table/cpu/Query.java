@@ -3,7 +3,9 @@ package io.hydrion.module.table.cpu;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.util.time.Clock;
+import java.util.Queue;
 import java.util.SplittableRandom;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
@@ -17,6 +19,7 @@ public final class Query {
   private final Budget budget;
   private final long now;
   private final AtomicLong morsels = new AtomicLong();
+  private final Queue<Scratch> idleScratch = new ConcurrentLinkedQueue<>();
   private int batchRows = Scratch.ROWS;
   private RandomGenerator seeds = () -> ThreadLocalRandom.current().nextLong();
 
@@ -119,6 +122,24 @@ public final class Query {
 
   int batchRows() {
     return batchRows;
+  }
+
+  /** Returns scratch space for one thread, from an earlier pipeline if possible. */
+  Scratch takeScratch() {
+    Scratch idle = idleScratch.poll();
+    if (idle != null) {
+      return idle;
+    }
+    // A query with a reduced batch size runs on an event loop, so it aborts if it needs too much
+    // work.
+    return batchRows < Scratch.ROWS
+        ? new Scratch(budget, batchRows)
+        : new Scratch(budget, Scratch.ROWS, this::check);
+  }
+
+  /** Keeps scratch space, none of whose arrays is in use, for a later pipeline. */
+  void giveBack(Scratch scratch) {
+    idleScratch.add(scratch);
   }
 
   int threads() {

@@ -12,11 +12,6 @@ final class QueryWorker {
 
   QueryWorker(Query query) {
     this.query = query;
-    // A query with a reduced batch size runs on an event loop, so it aborts if it needs too much
-    // work.
-    this.scratch =
-        query.batchRows() < Scratch.ROWS
-            ? new Scratch(query.budget(), query.batchRows())
-            : new Scratch(query.budget(), Scratch.ROWS, query::check);
+    this.scratch = query.takeScratch();
   }
 }

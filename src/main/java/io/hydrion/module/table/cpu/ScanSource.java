@@ -25,15 +25,36 @@ import java.util.List;
  * are read. An extra column after the table's own holds each row's number.
  */
 final class ScanSource implements PipelineSource {
+  /** Up to one row in this many, decoding single rows is faster than decoding their batch. */
+  private static final int GATHERED_SHARE = 4;
+
+  /** Row groups are divided until each thread has about this many morsels. */
+  private static final int MORSELS_PER_THREAD = 4;
+
+  private static final int MORSEL_ROWS_MIN = 4 * Scratch.ROWS;
+
   private final List<Column> columns;
   private final List<RowGroup> groups = new ArrayList<>();
 
-  ScanSource(Scan scan) {
+  private final List<Morsel> morsels = new ArrayList<>();
+
+  private record Morsel(RowGroup group, int from, int to) {}
+
+  ScanSource(Scan scan, int threads) {
     TableSnapshot snapshot = snapshot(scan);
     columns = scan.schema().columns();
     for (RowGroup group : snapshot.groups()) {
       if (mayMatch(scan, group)) {
         groups.add(group);
+      }
+    }
+    long share = threads == 1 ? RowGroup.ROWS : rows() / threads / MORSELS_PER_THREAD;
+    for (RowGroup group : groups) {
+      // A group of a few live rows, as from an index, is not worth a second thread.
+      int parts = (int) Math.max(1, group.live() / Math.max(MORSEL_ROWS_MIN, share));
+      int step = Math.ceilDiv(group.size(), parts * Scratch.ROWS) * Scratch.ROWS;
+      for (int from = 0; from < group.size(); from += step) {
+        morsels.add(new Morsel(group, from, Math.min(group.size(), from + step)));
       }
     }
   }
@@ -98,17 +119,18 @@ final class ScanSource implements PipelineSource {
 
   @Override
   public int morsels() {
-    return groups.size();
+    return morsels.size();
   }
 
   @Override
   public void run(int morsel, QueryWorker worker, Stage to) {
-    RowGroup group = groups.get(morsel);
+    Morsel part = morsels.get(morsel);
+    RowGroup group = part.group;
     if (worker.query.batchRows() < Scratch.ROWS) {
       runFew(group, worker, to);
       return;
     }
-    for (int from = 0; from < group.size(); from += Scratch.ROWS) {
+    for (int from = part.from; from < part.to; from += Scratch.ROWS) {
       worker.query.check();
       Scratch.Mark mark = worker.scratch.mark();
       int start = from;
@@ -119,6 +141,13 @@ final class ScanSource implements PipelineSource {
             protected Vector load(int column) {
               Column read = column == columns.size() ? Column.ROW_NUMBER : columns.get(column);
               return group.read(read, start, n, scratch());
+            }
+
+            @Override
+            protected Vector load(int column, int[] rows, int count) {
+              return count > n / GATHERED_SHARE || column == columns.size()
+                  ? super.load(column, rows, count)
+                  : group.gather(columns.get(column), start, rows, count, scratch());
             }
           };
       if (group.live() == group.size()) {

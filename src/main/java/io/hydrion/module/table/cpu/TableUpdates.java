@@ -49,7 +49,7 @@ public final class TableUpdates {
                 column, Evaluator.of(Expressions.cast(value, schema.columns().get(column).type())));
           });
     }
-    ScanSource source = new ScanSource(scan);
+    ScanSource source = new ScanSource(scan, 1);
     QueryWorker worker = new QueryWorker(query);
     for (int morsel = 0; morsel < source.morsels(); morsel++) {
       Stage collect =

@@ -10,6 +10,7 @@ import java.nio.DoubleBuffer;
 import java.nio.IntBuffer;
 import java.nio.LongBuffer;
 import java.util.Arrays;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -100,6 +101,24 @@ public final class ColumnBuilder {
     append(from, 0, from.size());
   }
 
+  /** Appends the rows of other columns, and releases those. The arrays grow only once. */
+  public void takeAll(List<ColumnBuilder> others) {
+    long rows = 0;
+    long length = 0;
+    for (ColumnBuilder other : others) {
+      rows += other.size;
+      length += other.offsets.length == 0 ? 0 : other.offsets[other.size];
+    }
+    reserve((int) Math.min(rows, Integer.MAX_VALUE));
+    if (length > 0) {
+      reserveBytes(length);
+    }
+    for (ColumnBuilder other : others) {
+      append(other.view());
+      other.release();
+    }
+  }
+
   /** Adds a range of a vector's rows. */
   public void append(Vector from, int start, int n) {
     reserve(n);
@@ -173,7 +192,21 @@ public final class ColumnBuilder {
     size += n;
   }
 
+  private void appendAdjacent(StringPool from, int start, int n) {
+    int length = from.start(start + n) - from.start(start);
+    reserveBytes(length);
+    System.arraycopy(from.bytes(), from.start(start), bytes, offsets[size], length);
+    int shift = offsets[size] - from.start(start);
+    for (int i = 1; i <= n; i++) {
+      offsets[size + i] = from.start(start + i) + shift;
+    }
+  }
+
   private void appendStrings(Vector from, int start, int n) {
+    if (from.entries() == null && from.nulls() == null) {
+      appendAdjacent(from.pool(), start, n);
+      return;
+    }
     StringPool pool = from.pool();
     long total = 0;
     for (int i = start; i < start + n; i++) {

@@ -96,6 +96,15 @@ public record Vector(
     return keys.view();
   }
 
+  /** Creates an I64 vector of some ints. */
+  public static Vector ofInts(int[] values, int n, Scratch scratch) {
+    long[] wide = scratch.longs();
+    for (int i = 0; i < n; i++) {
+      wide[i] = values[i];
+    }
+    return ofLongs(Type.I64, n, wide, null);
+  }
+
   /** Creates a vector of one value, in the form that {@link #get} returns. It is not copied. */
   public static Vector of(Type type, @Nullable Object value) {
     if (value instanceof byte[] string) {
@@ -138,9 +147,7 @@ public record Vector(
       case LONG -> {
         long[] to = scratch.longs();
         if (mayMiss) {
-          for (int i = 0; i < n; i++) {
-            to[i] = rows[i] < 0 ? 0 : longs[rows[i]];
-          }
+          gatherOrZero(longs, rows, n, to);
         } else {
           gather(longs, rows, n, to);
         }
@@ -148,16 +155,12 @@ public record Vector(
       }
       case DOUBLE -> {
         double[] to = scratch.doubles();
-        for (int i = 0; i < n; i++) {
-          to[i] = rows[i] < 0 ? 0 : doubles[rows[i]];
-        }
+        gatherOrZero(doubles, rows, n, to);
         yield ofDoubles(type, n, to, missing);
       }
       case BYTES -> {
         int[] to = scratch.ints();
-        for (int i = 0; i < n; i++) {
-          to[i] = rows[i] < 0 ? 0 : entry(rows[i]);
-        }
+        gatherEntries(rows, n, to);
         yield ofStrings(type, n, pool, to, missing);
       }
     };
@@ -166,6 +169,34 @@ public record Vector(
   private static void gather(long[] from, int[] rows, int n, long[] to) {
     for (int i = 0; i < n; i++) {
       to[i] = from[rows[i]];
+    }
+  }
+
+  /**
+   * Copies the elements at some positions. They may replace the positions, or if in order, the
+   * source.
+   */
+  public static void gather(int[] from, int[] rows, int n, int[] to) {
+    for (int i = 0; i < n; i++) {
+      to[i] = from[rows[i]];
+    }
+  }
+
+  private static void gatherOrZero(long[] from, int[] rows, int n, long[] to) {
+    for (int i = 0; i < n; i++) {
+      to[i] = rows[i] < 0 ? 0 : from[rows[i]];
+    }
+  }
+
+  private static void gatherOrZero(double[] from, int[] rows, int n, double[] to) {
+    for (int i = 0; i < n; i++) {
+      to[i] = rows[i] < 0 ? 0 : from[rows[i]];
+    }
+  }
+
+  private void gatherEntries(int[] rows, int n, int[] to) {
+    for (int i = 0; i < n; i++) {
+      to[i] = rows[i] < 0 ? 0 : entry(rows[i]);
     }
   }
 

@@ -73,6 +73,13 @@ record LongSegment(Type type, Longs values, long[] nulls, long low, long high) i
     return Vector.ofLongs(type, n, to, NullBits.read(nulls, from, n, scratch));
   }
 
+  @Override
+  public Vector gather(int from, int[] rows, int n, Scratch scratch) {
+    long[] to = scratch.longs();
+    values.gather(from, rows, n, to);
+    return Vector.ofLongs(type, n, to, NullBits.gather(nulls, from, rows, n, scratch));
+  }
+
   private boolean isNull(int row) {
     return NullBits.get(nulls, row);
   }

@@ -41,6 +41,12 @@ public sealed interface Longs
    */
   void read(int from, int n, long[] to);
 
+  /**
+   * Decodes the values at some positions after {@code from}, which are in order and may repeat.
+   * Each encoding has its own loop, so that the JIT compiler inlines {@link #get} into it.
+   */
+  void gather(int from, int[] rows, int n, long[] to);
+
   /** Returns the length of an array into which so many values can be decoded, a batch at a time. */
   static int batchLength(int values) {
     return Math.ceilDiv(Math.min(values, Scratch.ROWS), Packed.LANES) * Packed.LANES;
@@ -181,6 +187,13 @@ public sealed interface Longs
     }
 
     @Override
+    public void gather(int from, int[] rows, int n, long[] to) {
+      for (int i = 0; i < n; i++) {
+        to[i] = get(from + rows[i]);
+      }
+    }
+
+    @Override
     public long get(int i) {
       return values[i];
     }
@@ -203,6 +216,13 @@ public sealed interface Longs
       long mask = mask(Byte.SIZE, from);
       for (int i = 0; i < n; i++) {
         to[i] = (distances[from + i] & mask) + base;
+      }
+    }
+
+    @Override
+    public void gather(int from, int[] rows, int n, long[] to) {
+      for (int i = 0; i < n; i++) {
+        to[i] = get(from + rows[i]);
       }
     }
 
@@ -233,6 +253,13 @@ public sealed interface Longs
     }
 
     @Override
+    public void gather(int from, int[] rows, int n, long[] to) {
+      for (int i = 0; i < n; i++) {
+        to[i] = get(from + rows[i]);
+      }
+    }
+
+    @Override
     public long get(int i) {
       return distances[i] + base;
     }
@@ -255,6 +282,13 @@ public sealed interface Longs
       long mask = mask(Integer.SIZE, from);
       for (int i = 0; i < n; i++) {
         to[i] = (distances[from + i] & mask) + base;
+      }
+    }
+
+    @Override
+    public void gather(int from, int[] rows, int n, long[] to) {
+      for (int i = 0; i < n; i++) {
+        to[i] = get(from + rows[i]);
       }
     }
 
@@ -288,6 +322,17 @@ public sealed interface Longs
     }
 
     @Override
+    public void gather(int from, int[] rows, int n, long[] to) {
+      int run = find(from);
+      for (int i = 0; i < n; i++) {
+        while (ends[run] <= from + rows[i]) {
+          run++;
+        }
+        to[i] = values[run];
+      }
+    }
+
+    @Override
     public long get(int i) {
       return values[find(i)];
     }
@@ -314,6 +359,13 @@ public sealed interface Longs
     public void read(int from, int n, long[] to) {
       for (int i = 0; i < n; i++) {
         to[i] = table[codes[from + i] & 0xff];
+      }
+    }
+
+    @Override
+    public void gather(int from, int[] rows, int n, long[] to) {
+      for (int i = 0; i < n; i++) {
+        to[i] = get(from + rows[i]);
       }
     }
 

@@ -38,6 +38,18 @@ final class NullBits {
     return count;
   }
 
+  /** Returns the flags of some rows, counted from {@code from}, or null if there is no bitmap. */
+  static boolean @Nullable [] gather(long[] words, int from, int[] rows, int n, Scratch scratch) {
+    if (words.length == 0) {
+      return null;
+    }
+    boolean[] flags = scratch.flags();
+    for (int i = 0; i < n; i++) {
+      flags[i] = get(words, from + rows[i]);
+    }
+    return flags;
+  }
+
   /** Expands the bits, starting at a multiple of 64, to flags; returns null if none is set. */
   static boolean @Nullable [] read(long[] words, int from, int n, Scratch scratch) {
     if (words.length == 0) {

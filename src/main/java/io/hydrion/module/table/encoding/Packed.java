@@ -86,6 +86,13 @@ public record Packed(int size, long base, int bits, long[] words) implements Lon
   }
 
   @Override
+  public void gather(int from, int[] rows, int n, long[] to) {
+    for (int i = 0; i < n; i++) {
+      to[i] = get(from + rows[i]);
+    }
+  }
+
+  @Override
   public long get(int i) {
     int bit = (i % Scratch.ROWS) / LANES * bits;
     int word = word(i, bit, bits);

@@ -15,6 +15,16 @@ public sealed interface Segment permits OpenSegment, LongSegment, DoubleSegment,
   /** Decodes at most {@link Scratch#ROWS} values, starting at a multiple of that number. */
   Vector read(int from, int n, Scratch scratch);
 
+  /**
+   * Decodes some rows of the batch that {@link #read} would return.
+   *
+   * @param rows positions in that batch, in order; they may repeat
+   */
+  default Vector gather(int from, int[] rows, int n, Scratch scratch) {
+    return read(from, Math.min(Scratch.ROWS, size() - from), scratch)
+        .gather(rows, n, false, scratch);
+  }
+
   /** Returns a row's value in boxed form, like {@link Vector#get}. */
   @Nullable Object get(int row);
 

@@ -166,11 +166,30 @@ record StringSegment(
     } else {
       long[] wide = scratch.longs();
       codes.read(from, n, wide);
-      for (int i = 0; i < n; i++) {
-        entries[i] = (int) wide[i];
-      }
+      narrow(wide, n, entries);
     }
     return Vector.ofStrings(type, n, pool, entries, NullBits.read(nulls, from, n, scratch));
+  }
+
+  @Override
+  public Vector gather(int from, int[] rows, int n, Scratch scratch) {
+    int[] entries = scratch.ints();
+    if (codes.size() == 0) {
+      for (int i = 0; i < n; i++) {
+        entries[i] = from + rows[i];
+      }
+    } else {
+      long[] wide = scratch.longs();
+      codes.gather(from, rows, n, wide);
+      narrow(wide, n, entries);
+    }
+    return Vector.ofStrings(type, n, pool, entries, NullBits.gather(nulls, from, rows, n, scratch));
+  }
+
+  private static void narrow(long[] codes, int n, int[] to) {
+    for (int i = 0; i < n; i++) {
+      to[i] = (int) codes[i];
+    }
   }
 
   private boolean isNull(int row) {

@@ -102,10 +102,9 @@ public final class Arithmetic extends Evaluator {
   }
 
   private void compute(long[] a, long[] b, boolean @Nullable [] nulls, int n, long[] to) {
-    int most = Math.max(bits(a, n), bits(b, n)) + 1;
-    if (function == Function.MULTIPLY) {
-      most = bits(a, n) + bits(b, n);
-    }
+    int bitsOfA = bits(a, n);
+    int bitsOfB = bits(b, n);
+    int most = function == Function.MULTIPLY ? bitsOfA + bitsOfB : Math.max(bitsOfA, bitsOfB) + 1;
     if (most > bits) {
       computeChecked(a, b, nulls, n, to);
     } else if (function == Function.ADD) {
@@ -125,11 +124,11 @@ public final class Arithmetic extends Evaluator {
 
   /** Returns the bit width of the value with the largest magnitude. */
   private static int bits(long[] values, int n) {
-    long any = 0;
+    long changes = 1; // the bits that differ from the one below; AVX2 cannot shift in a sign
     for (int i = 0; i < n; i++) {
-      any |= values[i] ^ values[i] >> 63;
+      changes |= values[i] ^ values[i] << 1;
     }
-    return 64 - Long.numberOfLeadingZeros(any);
+    return 63 - Long.numberOfLeadingZeros(changes);
   }
 
   private void computeChecked(long[] a, long[] b, boolean @Nullable [] nulls, int n, long[] to) {

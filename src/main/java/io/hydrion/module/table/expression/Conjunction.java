@@ -69,9 +69,7 @@ final class Conjunction extends Evaluator {
         return 0;
       }
       n = term.select(batch.select(to, n), hits);
-      for (int i = 0; i < n; i++) {
-        to[i] = to[hits[i]];
-      }
+      Vector.gather(to, hits, n, to);
     }
     return n;
   }

@@ -25,29 +25,15 @@ final class Disjunction extends Evaluator {
   @Override
   public int select(Batch batch, int[] to) {
     Scratch scratch = batch.scratch();
-    int n = batch.size();
-    boolean[] found = scratch.flags();
     int[] open = scratch.ints();
     int[] hits = scratch.ints();
-    for (int i = 0; i < n; i++) {
-      found[i] = false;
-      open[i] = i;
-    }
-    int left = n;
+    int left = batch.selectAll(open);
     for (Evaluator term : terms) {
       if (left > 0) {
         int hit = term.select(batch.select(open, left), hits);
-        for (int i = 0; i < hit; i++) {
-          found[open[hits[i]]] = true;
-        }
         left = EvaluatorCompiler.remove(open, left, hits, hit);
       }
     }
-    int total = 0;
-    for (int i = 0; i < n; i++) {
-      to[total] = i;
-      total += found[i] ? 1 : 0;
-    }
-    return total;
+    return EvaluatorCompiler.remove(to, batch.selectAll(to), open, left);
   }
 }

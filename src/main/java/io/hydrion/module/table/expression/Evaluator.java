@@ -58,7 +58,7 @@ public abstract class Evaluator {
   }
 
   /** Removes the NULL rows from a list of row positions, and returns how many remain. */
-  static int dropNulls(boolean[] nulls, int[] rows, int n) {
+  public static int dropNulls(boolean[] nulls, int[] rows, int n) {
     int left = 0;
     for (int i = 0; i < n; i++) {
       rows[left] = rows[i];

@@ -32,8 +32,7 @@ final class EvaluatorCompiler {
       case Input input -> new InputEvaluator(input);
       case Literal literal -> new Constant(literal);
       case Compare compare -> comparison(compare);
-      case And and ->
-          new Conjunction(and.terms().stream().map(EvaluatorCompiler::compile).toList());
+      case And and -> new Conjunction(Between.compileTerms(and.terms()));
       case Or or -> new Disjunction(or.terms().stream().map(EvaluatorCompiler::compile).toList());
       case Not not -> new Negation(compile(not.term()));
       case IsNull isNull -> new NullTest(compile(isNull.value()));
@@ -217,10 +216,14 @@ final class EvaluatorCompiler {
     public Vector evaluate(Batch batch) {
       boolean[] nulls = value.evaluate(batch).nulls();
       long[] to = batch.scratch().longs();
-      for (int i = 0; i < batch.size(); i++) {
+      widen(nulls, batch.size(), to);
+      return Vector.ofLongs(Type.BOOL, batch.size(), to, null);
+    }
+
+    private static void widen(boolean @Nullable [] nulls, int n, long[] to) {
+      for (int i = 0; i < n; i++) {
         to[i] = nulls != null && nulls[i] ? 1 : 0;
       }
-      return Vector.ofLongs(Type.BOOL, batch.size(), to, null);
     }
   }
 
@@ -235,12 +238,15 @@ final class EvaluatorCompiler {
     @Override
     public Vector evaluate(Batch batch) {
       Vector truth = term.evaluate(batch);
-      long[] from = truth.longs();
       long[] to = batch.scratch().longs();
-      for (int i = 0; i < batch.size(); i++) {
+      negate(truth.longs(), batch.size(), to);
+      return Vector.ofLongs(Type.BOOL, batch.size(), to, truth.nulls());
+    }
+
+    private static void negate(long[] from, int n, long[] to) {
+      for (int i = 0; i < n; i++) {
         to[i] = from[i] ^ 1;
       }
-      return Vector.ofLongs(Type.BOOL, batch.size(), to, truth.nulls());
     }
   }
 
@@ -264,22 +270,15 @@ final class EvaluatorCompiler {
     public Vector evaluate(Batch batch) {
       Scratch scratch = batch.scratch();
       int[] rest = scratch.ints();
-      for (int i = 0; i < batch.size(); i++) {
-        rest[i] = i;
-      }
-      int left = batch.size();
+      int left = batch.selectAll(rest);
       Merge merge = new Merge(type(), batch.size(), scratch);
       for (int branch = 0; branch < values.length && left > 0; branch++) {
         Batch open = batch.select(rest, left);
         int[] hits = scratch.ints();
-        int n = left;
-        if (branch < conditions.length) {
-          n = conditions[branch].select(open, hits);
-        } else {
-          for (int i = 0; i < n; i++) {
-            hits[i] = i;
-          }
-        }
+        int n =
+            branch < conditions.length
+                ? conditions[branch].select(open, hits)
+                : open.selectAll(hits);
         if (n > 0) {
           merge.put(values[branch].evaluate(open.select(hits, n)), rest, hits, n);
         }

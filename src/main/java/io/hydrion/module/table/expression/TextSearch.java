@@ -156,7 +156,8 @@ interface TextSearch {
     long steps = stepsMax(end - off);
     long firsts = (first & 0xff) * ones;
     long lasts = (wanted[wanted.length - 1] & 0xff) * ones;
-    for (; at <= last - 7; at += 8) {
+    // The last words may reach beyond the text, but not beyond its array.
+    for (int stop = Math.min(last, text.length - wanted.length - 7); at <= stop; at += 8) {
       long differences =
           (Bytes.getLong(text, at) ^ firsts)
               | (Bytes.getLong(text, at + wanted.length - 1) ^ lasts);
@@ -164,6 +165,9 @@ interface TextSearch {
           zeros != 0;
           zeros &= zeros - 1) {
         int candidate = at + Long.numberOfTrailingZeros(zeros) / 8;
+        if (candidate > last) {
+          return -1;
+        }
         int equal =
             Arrays.mismatch(text, candidate, candidate + wanted.length, wanted, 0, wanted.length);
         if (equal < 0) {

@@ -2,11 +2,13 @@ package io.hydrion.module.table.expression;
 
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.Comparison;
+import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.StringPool;
 import io.hydrion.module.table.data.StringTable;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Utf8;
 import io.hydrion.module.table.data.Vector;
+import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -83,23 +85,55 @@ final class TextTest extends Evaluator {
     Vector strings = text.evaluate(batch);
     long[] to = batch.scratch().longs();
     StringPool from = strings.pool();
-    boolean remember = from.size() <= MEMO_MAX && strings.entries() != null;
-    if (remember && from != pool) {
-      pool = from;
-      memo = new int[from.size() + 1];
-    }
-    for (int i = 0; i < batch.size(); i++) {
-      int entry = strings.entry(i);
-      int known = remember ? memo[entry] : 0;
-      if (known == 0) {
-        spend(strings, i, batch.scratch());
-        known = test.of(from, entry) + 1;
-        if (remember) {
-          memo[entry] = known;
-        }
+    int[] entries = strings.entries();
+    if (from.size() > MEMO_MAX || entries == null) {
+      testEach(strings, batch.size(), batch.scratch(), to);
+    } else {
+      int[] known = memoOf(from);
+      if (!recall(known, entries, batch.size(), to)) {
+        learn(strings, batch.size(), batch.scratch(), known, to);
       }
-      to[i] = known - 1L;
     }
     return Vector.ofLongs(type(), batch.size(), to, strings.nulls());
+  }
+
+  private void testEach(Vector strings, int n, Scratch scratch, long[] to) {
+    for (int i = 0; i < n; i++) {
+      spend(strings, i, scratch);
+      to[i] = test.of(strings.pool(), strings.entry(i));
+    }
+  }
+
+  /** Copies the cached results, and returns false at the first that is missing. */
+  private static boolean recall(int[] known, int[] entries, int n, long[] to) {
+    for (int i = 0; i < n; i++) {
+      int result = known[entries[i]];
+      if (result == 0) {
+        return false;
+      }
+      to[i] = result - 1L;
+    }
+    return true;
+  }
+
+  private void learn(Vector strings, int n, Scratch scratch, int[] known, long[] to) {
+    for (int i = 0; i < n; i++) {
+      int entry = strings.entry(i);
+      if (known[entry] == 0) {
+        spend(strings, i, scratch);
+        known[entry] = test.of(strings.pool(), entry) + 1;
+      }
+      to[i] = known[entry] - 1L;
+    }
+  }
+
+  private int[] memoOf(StringPool strings) {
+    if (memo.length <= strings.size()) {
+      memo = new int[strings.size() + 1];
+    } else if (strings != pool) {
+      Arrays.fill(memo, 0, strings.size() + 1, 0);
+    }
+    pool = strings;
+    return memo;
   }
 }

@@ -10,6 +10,7 @@ import io.hydrion.module.table.data.Comparison;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.encoding.Longs;
 import io.hydrion.module.table.expression.Batch;
 import io.hydrion.module.table.expression.Evaluator;
 import io.hydrion.module.table.expression.Expression;
@@ -245,7 +246,7 @@ public final class Estimates {
       batches += Math.ceilDiv(group.size(), Scratch.ROWS);
     }
     int runRows = Math.clamp(RUNS * RUN_ROWS / Math.max(1, batches), RUN_ROWS, Scratch.ROWS);
-    Scratch scratch = new Scratch(new Budget(SAMPLE_BYTES_MAX));
+    Scratch scratch = new Scratch(new Budget(SAMPLE_BYTES_MAX), Longs.batchLength(runRows));
     long groupEnd = 0;
     long next = 0;
     int run = 0;

@@ -14,6 +14,7 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.plan.AggregateCall;
+import io.hydrion.module.table.plan.Estimates;
 import io.hydrion.module.table.plan.Explain;
 import io.hydrion.module.table.plan.Optimizer;
 import io.hydrion.module.table.plan.Plan;
@@ -32,13 +33,16 @@ import io.hydrion.module.table.sql.ExpressionParser;
 import io.hydrion.testing.Integration;
 import io.hydrion.util.time.Clock;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -239,6 +243,73 @@ class CpuEngineTest {
       }
       assertThat(found).isEqualTo(size - 50);
     }
+  }
+
+  @Test
+  void leftJoinWithASmallLeftSide_hasTheRowsOfTheUsualOne() {
+    Schema schema = Schema.builder().nullable("key", Type.I64).column("n", Type.I64).build();
+    for (Long last : Arrays.asList(-1L, null)) {
+      Rows rows = new Rows(schema);
+      for (long i = 0; i < 5000; i++) {
+        rows.add(i % 3000, i);
+      }
+      rows.add(last, 0L);
+      Plan left = new Scan("l", Table.empty(schema).with(rows));
+      Plan both = new Join(left, scan(), JoinKind.LEFT, List.of(), List.of(), Expressions.TRUE);
+      Expression on = ExpressionParser.parse("key + 0 = id / 64 AND n % 12 = part", both::column);
+      Join join =
+          (Join)
+              Optimizer.optimize(new Join(left, scan(), JoinKind.LEFT, List.of(), List.of(), on));
+      assertThat(SwappedJoin.isWorthwhile(join, new Estimates())).isTrue();
+      // Only a consumer that takes its rows in any order, such as a sort, allows the swap.
+      Plan sorted = new Sort(join, join.columns().stream().map(SortKey::ascending).toList());
+      assertThat(counts(sorted)).isEqualTo(counts(join));
+    }
+  }
+
+  private static Map<List<Object>, Long> counts(Plan plan) {
+    return PlanTest.rows(CpuEngine.execute(plan, Query.unlimited())).stream()
+        .collect(Collectors.groupingBy(row -> row, Collectors.counting()));
+  }
+
+  @Test
+  void joinKeysAtTheEndsOfTheirType_matchOnlyThemselves() {
+    long min = Long.MIN_VALUE;
+    long max = Long.MAX_VALUE;
+    Plan probe = keys("a", min, min + 1, -1, 0, 63, 64, max - 64, max - 1, max);
+    for (long[] keys : new long[][] {{min, min + 1}, {max - 64, max}, {min, max}, {0, 63}}) {
+      Plan join = Join.on(probe, keys("b", keys), JoinKind.SEMI, List.of("a"), List.of("b"));
+      assertThat(PlanTest.rows(CpuEngine.execute(join, Query.unlimited())))
+          .containsExactly(List.of(keys[0]), List.of(keys[1]));
+    }
+  }
+
+  @Test
+  void twoBoundsOfAColumn_holdOverTheWholeRangeOfItsType() {
+    long far = Long.MAX_VALUE - 1;
+    Plan all = keys("a", Long.MIN_VALUE, -far, -1, 0, 1, far, Long.MAX_VALUE);
+    Map.of(
+            "a > -1 AND a < 1",
+            1,
+            "a >= -1 AND a <= 1",
+            3,
+            "a > 0 AND a < 0",
+            0,
+            "a < 1 AND a <= 5",
+            4,
+            "a = 1 AND a >= 0",
+            1,
+            "a >= -%s AND a < %s".formatted(far, far),
+            4)
+        .forEach(
+            (condition, count) ->
+                assertThat(counts(where(all, condition))).as(condition).hasSize(count));
+  }
+
+  private static Plan keys(String name, long... values) {
+    Rows rows = new Rows(Schema.builder().column(name, Type.I64).build());
+    Arrays.stream(values).forEach(rows.column(0)::append);
+    return new Scan(name, Table.empty(rows.schema()).with(rows));
   }
 
   @Test
