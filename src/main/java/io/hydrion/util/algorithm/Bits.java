@@ -5,8 +5,14 @@ import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 
-/** Counts, finds and combines bits in ranges of bytes, eight bytes at a time. */
+/** Counts, finds and combines bits in ranges of bytes. */
 public final class Bits {
+  /*
+   * The JIT compiler uses vector instructions only in loops over arrays with one index. So strings
+   * are combined in copies, in pieces that fit in the processor's first cache.
+   */
+  private static final int PIECE_BYTES = 4096;
+
   /** The bitwise operations on two strings. */
   public enum Operator {
     AND,
@@ -93,14 +99,42 @@ public final class Bits {
 
   /** Combines all of {@code into} with a range, which is padded with zeros if it is shorter. */
   public static void combine(Operator operator, byte[] into, ByteBuffer with, int off, int len) {
+    byte[] left = new byte[Math.min(len, PIECE_BYTES)];
+    byte[] right = new byte[left.length];
+    for (int at = 0, n; at < len; at += n) {
+      n = Math.min(len - at, PIECE_BYTES);
+      System.arraycopy(into, at, left, 0, n);
+      Buffers.copy(with, off + at, right, 0, n);
+      combine(operator, left, right, n);
+      System.arraycopy(left, 0, into, at, n);
+    }
+    if (operator == Operator.AND) {
+      Arrays.fill(into, len, into.length, (byte) 0);
+    }
+  }
+
+  private static void combine(Operator operator, byte[] left, byte[] right, int n) {
     switch (operator) {
       case AND -> {
-        and(into, with, off, len);
-        Arrays.fill(into, len, into.length, (byte) 0);
+        for (int i = 0; i < n; i++) {
+          left[i] &= right[i];
+        }
       }
-      case OR -> or(into, with, off, len);
-      case XOR -> xor(into, with, off, len);
-      case AND_NOT -> andNot(into, with, off, len);
+      case OR -> {
+        for (int i = 0; i < n; i++) {
+          left[i] |= right[i];
+        }
+      }
+      case XOR -> {
+        for (int i = 0; i < n; i++) {
+          left[i] ^= right[i];
+        }
+      }
+      case AND_NOT -> {
+        for (int i = 0; i < n; i++) {
+          left[i] &= (byte) ~right[i];
+        }
+      }
     }
   }
 
@@ -117,46 +151,6 @@ public final class Bits {
     for (; i < len; i++) {
       again[i] |= (byte) (once[i] & Buffers.get(with, off + i));
     }
-    xor(once, with, off, len);
-  }
-
-  private static void and(byte[] into, ByteBuffer with, int off, int len) {
-    int i = 0;
-    for (; i + 8 <= len; i += 8) {
-      Bytes.putLong(into, i, Bytes.getLong(into, i) & Buffers.getLong(with, off + i));
-    }
-    for (; i < len; i++) {
-      into[i] &= Buffers.get(with, off + i);
-    }
-  }
-
-  private static void or(byte[] into, ByteBuffer with, int off, int len) {
-    int i = 0;
-    for (; i + 8 <= len; i += 8) {
-      Bytes.putLong(into, i, Bytes.getLong(into, i) | Buffers.getLong(with, off + i));
-    }
-    for (; i < len; i++) {
-      into[i] |= Buffers.get(with, off + i);
-    }
-  }
-
-  private static void xor(byte[] into, ByteBuffer with, int off, int len) {
-    int i = 0;
-    for (; i + 8 <= len; i += 8) {
-      Bytes.putLong(into, i, Bytes.getLong(into, i) ^ Buffers.getLong(with, off + i));
-    }
-    for (; i < len; i++) {
-      into[i] ^= Buffers.get(with, off + i);
-    }
-  }
-
-  private static void andNot(byte[] into, ByteBuffer with, int off, int len) {
-    int i = 0;
-    for (; i + 8 <= len; i += 8) {
-      Bytes.putLong(into, i, Bytes.getLong(into, i) & ~Buffers.getLong(with, off + i));
-    }
-    for (; i < len; i++) {
-      into[i] &= (byte) ~Buffers.get(with, off + i);
-    }
+    combine(Operator.XOR, once, with, off, len);
   }
 }

@@ -55,7 +55,7 @@ class BitsTest {
   @Test
   void combine_unequalLengths_goesOnWithZeros() {
     for (int round = 0; round < 2000; round++) {
-      byte[] into = bytes(random.nextInt(50));
+      byte[] into = bytes(random.nextInt(round % 100 == 0 ? 20_000 : 50));
       byte[] with = bytes(into.length + 5);
       int off = random.nextInt(5);
       int len = random.nextInt(into.length + 1);
