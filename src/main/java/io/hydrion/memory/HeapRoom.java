@@ -8,16 +8,19 @@ import com.sun.management.HotSpotDiagnosticMXBean;
  * next query needs again. Not thread-safe.
  */
 final class HeapRoom {
-  static final long ROOM_BYTES = 256L << 20;
+  /** There is no room unless this much memory is unused. */
+  static final long UNUSED_BYTES_MIN = 2L << 30;
 
-  /** G1 also grows the heap by itself. A cycle takes that back only beyond this size. */
-  private static final long GROWN_BYTES_MAX = 3 * ROOM_BYTES;
+  /** The room takes one part in this many of the unused memory. */
+  private static final int UNUSED_SHARE = 8;
+
+  private static final long ROOM_BYTES_MAX = 2L << 30;
+
+  /** A cycle keeps one part in this many of the room. G1 then grows into the rest by itself. */
+  private static final int KEPT_SHARE = 4;
 
   /** About what survives a cycle besides the data, once SQL has been used. */
   private static final long UNCOUNTED_BYTES = 64L << 20;
-
-  /** There is no room unless this much memory is unused. */
-  static final long UNUSED_BYTES_MIN = 8 * ROOM_BYTES;
 
   /** How long the room stays after the last large query. */
   static final long KEPT_NANOS = 5_000_000_000L;
@@ -52,9 +55,11 @@ final class HeapRoom {
       return 0;
     }
     isOpen = true;
-    long percent = 100 * ROOM_BYTES / (neededBytes + UNCOUNTED_BYTES + ROOM_BYTES);
+    long roomBytes = Math.min(unusedBytes / UNUSED_SHARE, ROOM_BYTES_MAX);
+    long keptBytes = roomBytes / KEPT_SHARE;
+    long percent = 100 * keptBytes / (neededBytes + UNCOUNTED_BYTES + keptBytes);
     setFreePercent(Math.max(usualMinPercent, percent), Math.max(usualMaxPercent, percent));
-    return GROWN_BYTES_MAX;
+    return roomBytes;
   }
 
   /** Lets the next cycle shrink the heap. */

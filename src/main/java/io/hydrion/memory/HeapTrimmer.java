@@ -186,8 +186,10 @@ public final class HeapTrimmer {
     long held = Heap.neededBytes();
     room = room == null ? new HeapRoom(vm) : room;
     long roomBytes =
-        room.update(System.nanoTime(), Heap.queryBytes(), held, Heap.uncommittedBytes());
-    long excess = Runtime.getRuntime().totalMemory() - held - (isRequested ? 0 : roomBytes);
+        isRequested
+            ? 0
+            : room.update(System.nanoTime(), Heap.queryBytes(), held, Heap.uncommittedBytes());
+    long excess = Runtime.getRuntime().totalMemory() - held - roomBytes;
     long usual = USUAL_BYTES + held / 3;
     // Slowly lower the baseline against which heap overhead is compared, so that memory that
     // survived the last garbage collection eventually triggers another one.
@@ -195,11 +197,12 @@ public final class HeapTrimmer {
     long urgency =
         (excess - level) / (SLACK_BYTES + held / 32) + (isRequested ? TIME_SHARE / 4 : 0);
     if (urgency > 0 && System.nanoTime() - endNanos >= TIME_SHARE * durationNanos / urgency) {
-      if (isRequested) {
-        room.close();
+      if (roomBytes > 0) {
+        collectKeepingRoom(); // the queries' garbage brings about the mixed collections
+      } else {
+        collect();
+        awaitMixedCollections(() -> Heap.usedBytes() - Heap.neededBytes() < usual);
       }
-      collectKeepingRoom();
-      awaitMixedCollections(() -> Heap.usedBytes() - Heap.neededBytes() < usual);
     }
   }
 }

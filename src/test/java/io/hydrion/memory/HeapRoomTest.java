@@ -33,7 +33,7 @@ class HeapRoomTest {
   @Test
   void room_lastsFromALargeQuery_untilAWhileAfterIt() {
     assertThat(room.update(0, 1000, LARGE, UNUSED_BYTES_MIN)).isZero();
-    assertThat(room.update(1, LARGE, LARGE, UNUSED_BYTES_MIN)).isPositive();
+    assertThat(room.update(1, LARGE, LARGE, 8 * UNUSED_BYTES_MIN)).isEqualTo(UNUSED_BYTES_MIN);
     assertThat(freePercent().getFirst()).isGreaterThan(usual.getFirst());
     assertThat(room.update(KEPT_NANOS, 0, 0, UNUSED_BYTES_MIN)).isPositive();
     assertThat(room.update(KEPT_NANOS + 1, 0, 0, UNUSED_BYTES_MIN)).isZero();

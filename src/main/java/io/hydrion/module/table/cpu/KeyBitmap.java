@@ -17,7 +17,7 @@ final class KeyBitmap {
   private static final int RANGE_PER_KEY = 128;
 
   /** The longest range for a single key, so that few keys do not pay for a long one. */
-  private static final int RANGE_PER_KEY_MAX = 1 << 14;
+  private static final int RANGE_PER_KEY_MAX = 1 << 17;
 
   private final long low;
   private final long range;
@@ -100,6 +100,20 @@ final class KeyBitmap {
 
   /** Writes the positions of the values that are keys, and returns their count. */
   int select(long[] values, int n, int[] rows) {
+    return isContiguous() ? selectInRange(values, n, rows) : selectByBits(values, n, rows);
+  }
+
+  private int selectInRange(long[] values, int n, int[] rows) {
+    int found = 0;
+    for (int i = 0; i < n; i++) {
+      long at = values[i] - low;
+      rows[found] = i;
+      found += (int) ((~at & (at - range)) >>> 63);
+    }
+    return found;
+  }
+
+  private int selectByBits(long[] values, int n, int[] rows) {
     long[] bits = words;
     long first = low;
     long outside = bits.length - 1L;
@@ -116,7 +130,7 @@ final class KeyBitmap {
   int rank(long key) {
     long at = key - low;
     int word = (int) (at >>> 6);
-    return ranks[word] + Long.bitCount(words[word] & ~(-1L << at));
+    return isContiguous() ? (int) at : ranks[word] + Long.bitCount(words[word] & ~(-1L << at));
   }
 
   long memoryBytes() {

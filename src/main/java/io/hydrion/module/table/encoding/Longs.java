@@ -42,7 +42,7 @@ public sealed interface Longs
   void read(int from, int n, long[] to);
 
   /**
-   * Decodes the values at some positions after {@code from}, which are in order and may repeat.
+   * Decodes some rows of the batch that starts at {@code from}. They are in order and may repeat.
    * Each encoding has its own loop, so that the JIT compiler inlines {@link #get} into it.
    */
   void gather(int from, int[] rows, int n, long[] to);

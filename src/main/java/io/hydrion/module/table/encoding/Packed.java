@@ -11,7 +11,8 @@ import io.hydrion.module.table.data.Scratch;
  */
 public record Packed(int size, long base, int bits, long[] words) implements Longs {
   static final int BITS_STEP = 4;
-  static final int LANES = 128;
+  private static final int LANE_BITS = 7;
+  static final int LANES = 1 << LANE_BITS;
 
   static Packed of(long[] values, int n, long base, int bits) {
     long[] words = new long[words(n, bits)];
@@ -87,15 +88,21 @@ public record Packed(int size, long base, int bits, long[] words) implements Lon
 
   @Override
   public void gather(int from, int[] rows, int n, long[] to) {
+    int block = from / Scratch.ROWS * blockWords(bits);
     for (int i = 0; i < n; i++) {
-      to[i] = get(from + rows[i]);
+      to[i] = get(block, rows[i]);
     }
   }
 
   @Override
   public long get(int i) {
-    int bit = (i % Scratch.ROWS) / LANES * bits;
-    int word = word(i, bit, bits);
+    return get(i / Scratch.ROWS * blockWords(bits), i % Scratch.ROWS);
+  }
+
+  /** Returns a row's value, given the first word of its block and its position there. */
+  private long get(int block, int row) {
+    int bit = (row >>> LANE_BITS) * bits;
+    int word = block + (bit >>> 6) * LANES + (row & (LANES - 1));
     int shift = bit & 63;
     long value = words[word] >>> shift;
     if (shift + bits > 64) {
