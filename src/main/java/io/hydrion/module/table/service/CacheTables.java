@@ -16,6 +16,7 @@ import io.hydrion.module.table.service.TableLoad.Loaded;
 import io.hydrion.module.table.sql.text.SourceKind;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.GivenOptions;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.text.Glob;
 import java.util.ArrayList;
@@ -74,14 +75,29 @@ final class CacheTables {
 
   /** Implements TABLE.LOAD with FROM, which loads rows from keys instead of a file. */
   void load(Request request) {
-    int last = request.argc() - 1;
-    boolean replaces = last > 4 && request.is(last, "replace");
-    int end = replaces || (last > 4 && request.is(last, "append")) ? last : last + 1;
+    boolean replaces = false;
+    boolean mustExist = false;
+    boolean mustBeNew = false;
+    GivenOptions given = new GivenOptions();
+    int end = request.argc();
+    for (; end > 5; end--) {
+      if (request.is(end - 1, "append") || request.is(end - 1, "replace")) {
+        given.add("append/replace");
+        replaces = request.is(end - 1, "replace");
+      } else if (request.is(end - 1, "nx") || request.is(end - 1, "xx")) {
+        given.add("nx/xx");
+        mustExist = request.is(end - 1, "xx");
+        mustBeNew = !mustExist;
+      } else {
+        break;
+      }
+    }
     SourceKind kind = end < 5 ? null : SourceKind.named(request.text(3, 16));
     if (kind == null || !kind.takes(end - 4)) {
       throw new CommandError(Errors.SYNTAX);
     }
     TableLoad load = new TableLoad(request, tables.stored, replaces);
+    load.checkExistence(mustExist, mustBeNew);
     Definition old = load.old();
     request.budget().reserve(request.byteCount());
     SourceIsolation isolation = tables.sources.newIsolation(request);

@@ -135,11 +135,7 @@ final class TableChanges {
     LoadArguments arguments = LoadArguments.parse(request);
     TableLoad load =
         new TableLoad(request, tables.workspace(request, arguments.ticket()), arguments.replaces());
-    if (load.old() == null && arguments.mustExist()) {
-      throw new CommandError(Errors.NO_SUCH_KEY);
-    } else if (load.old() != null && arguments.mustBeNew()) {
-      throw new CommandError(EXISTS);
-    }
+    load.checkExistence(arguments.mustExist(), arguments.mustBeNew());
     request.budget().reserve(request.byteCount());
     Query query = tables.query(MILLIS_MAX);
     Suspension.Retained data = request.suspension().retain(arguments.data());

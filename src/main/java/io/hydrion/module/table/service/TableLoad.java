@@ -13,6 +13,7 @@ import io.hydrion.module.table.format.TableLog.Part;
 import io.hydrion.module.table.service.TableChanges.Built;
 import io.hydrion.module.table.service.Workspace.RowChange;
 import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import java.util.List;
@@ -46,6 +47,15 @@ final class TableLoad {
     this.replaces = replaces;
     before = workspace.lookUp(request, 1, true);
     isLogged = workspace.isShared() && request.propagation().isLogged();
+  }
+
+  /** Enforces the options XX and NX. */
+  void checkExistence(boolean mustExist, boolean mustBeNew) {
+    if (before == null && mustExist) {
+      throw new CommandError(Errors.NO_SUCH_KEY);
+    } else if (before != null && mustBeNew) {
+      throw new CommandError(TableChanges.EXISTS);
+    }
   }
 
   /** Returns the definition that the table had at the start, or null if there was no table. */

@@ -74,6 +74,16 @@ class CacheTablesTest extends StoreServers {
   }
 
   @Test
+  void nxAndXx_requireThatTheTableIsNewOrExists() {
+    run(client, "HSET u:1 age 30");
+    assertThat(run(client, "TABLE.LOAD t FROM HASHES u:* XX")).asString().contains("no such key");
+    check(client, "TABLE.LOAD t FROM HASHES u:* NX", 1L);
+    assertThat(run(client, "TABLE.LOAD t FROM HASHES u:* NX")).asString().contains("BUSYKEY");
+    check(client, "TABLE.LOAD t FROM HASHES u:* REPLACE XX", 1L);
+    assertThat(sql("SELECT age FROM t")).isEqualTo("[[30]]");
+  }
+
+  @Test
   void keys_areDescribed_andNotTouched() {
     run(client, "SET a 1 EX 100");
     run(client, "HSET \377 f 1");
