@@ -1,6 +1,7 @@
 package io.hydrion.module.table;
 
 import io.hydrion.memory.Budget;
+import io.hydrion.memory.Heap;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.StringPool;
@@ -24,6 +25,8 @@ public final class Rows {
   /** The columns that have been given by {@link #borrow}, in place of their builders' values. */
   private final @Nullable Vector[] borrowed;
 
+  private final int[][] codes;
+
   public Rows(Schema schema) {
     this(schema, Budget.NONE);
   }
@@ -32,6 +35,7 @@ public final class Rows {
     this.schema = schema;
     this.memory = memory;
     borrowed = new Vector[schema.columns().size()];
+    codes = new int[borrowed.length][0];
     for (Column column : schema.columns()) {
       columns.add(new ColumnBuilder(column.type(), memory));
     }
@@ -62,6 +66,15 @@ public final class Rows {
    */
   public void borrow(int i, Vector values) {
     borrowed[i] = values;
+  }
+
+  /** Returns an array for at least this many codes of a borrowed column. It is reused. */
+  public int[] codes(int i, int length) {
+    if (codes[i].length < length) {
+      memory.reserve((long) Integer.BYTES * (length - codes[i].length));
+      codes[i] = Heap.allocate((long) Integer.BYTES * length, () -> new int[length]);
+    }
+    return codes[i];
   }
 
   /** Returns a view of a column, without copying. */
@@ -191,7 +204,7 @@ public final class Rows {
     long[] longs = values.longs();
     long min = type.min();
     long max = type.max();
-    int count = min == Long.MIN_VALUE ? 0 : Math.min(longs.length, values.size());
+    int count = values.isWithin(type) ? 0 : values.size();
     for (int i = 0; i < count; i++) {
       if ((longs[i] < min || longs[i] > max) && !values.isNull(i)) {
         throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error(

@@ -23,6 +23,9 @@ public final class ColumnBuilder {
 
   private static final int FIRST = 16;
 
+  /** Up to this length, copying a string costs less than a mispredicted branch. */
+  private static final int SHORT_BYTES_MAX = 64;
+
   private final Type type;
   private final Budget memory;
   private int size;
@@ -49,12 +52,16 @@ public final class ColumnBuilder {
   }
 
   public void append(long value) {
-    reserve(1);
+    if (size == longs.length) {
+      reserve(1);
+    }
     longs[size++] = value;
   }
 
   public void append(double value) {
-    reserve(1);
+    if (size == doubles.length) {
+      reserve(1);
+    }
     doubles[size++] = value;
   }
 
@@ -64,6 +71,31 @@ public final class ColumnBuilder {
     int end = offsets[size];
     System.arraycopy(from, at, bytes, end, length);
     offsets[++size] = end + length;
+  }
+
+  /** Appends {@code n} strings that lie in one array. */
+  public void append(byte[] from, int[] starts, int[] lengths, int n) {
+    long total = 0;
+    int longest = 0;
+    for (int i = 0; i < n; i++) {
+      total += lengths[i];
+      longest = Math.max(longest, lengths[i]);
+    }
+    reserve(n);
+    reserveBytes(total);
+    int end = offsets[size];
+    for (int i = 0; i < n; i++) {
+      // If all copies are equally long, their branches are predicted. The next one overwrites the
+      // excess.
+      boolean isPadded =
+          longest <= SHORT_BYTES_MAX
+              && starts[i] <= from.length - longest
+              && end <= bytes.length - longest;
+      System.arraycopy(from, starts[i], bytes, end, isPadded ? longest : lengths[i]);
+      end += lengths[i];
+      offsets[size + i + 1] = end;
+    }
+    size += n;
   }
 
   /** Appends bytes to the column's last string. No view may include that string yet. */

@@ -14,6 +14,12 @@ public final class Utf8 {
   public static boolean isAscii(byte[] a, int off, int len) {
     int i = off;
     int end = off + len;
+    for (; i <= end - 32; i += 32) {
+      long first = Bytes.getLong(a, i) | Bytes.getLong(a, i + 8);
+      if (((first | Bytes.getLong(a, i + 16) | Bytes.getLong(a, i + 24)) & HIGH_BITS) != 0) {
+        return false;
+      }
+    }
     for (; i + 8 <= end; i += 8) {
       if ((Bytes.getLong(a, i) & HIGH_BITS) != 0) {
         return false;

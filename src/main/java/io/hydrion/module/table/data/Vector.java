@@ -50,6 +50,20 @@ public record Vector(
     return nulls != null && nulls[row];
   }
 
+  /** Whether all stored integers, even those of NULL rows, are in the range of a type. */
+  public boolean isWithin(Type range) {
+    long min = range.min();
+    long span = range.max() - min;
+    int count = min == Long.MIN_VALUE ? 0 : Math.min(longs.length, size);
+    // This is an unsigned comparison without a branch, which the JIT compiler vectorizes.
+    long borrows = 0;
+    for (int i = 0; i < count; i++) {
+      long offset = longs[i] - min;
+      borrows |= (~span & offset) | (~(span ^ offset) & (span - offset));
+    }
+    return borrows >= 0;
+  }
+
   /** Compares a value with one in another vector of the same type. Neither value may be NULL. */
   public int compare(int row, Vector other, int otherRow) {
     return switch (type.storage()) {

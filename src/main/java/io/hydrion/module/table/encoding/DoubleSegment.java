@@ -1,10 +1,12 @@
 package io.hydrion.module.table.encoding;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.Comparison;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import java.util.Arrays;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,14 +25,14 @@ record DoubleSegment(
     implements Segment {
   static final Longs NO_BITS = new Longs.Plain(new long[0]);
 
-  static DoubleSegment of(Vector from, long[] nulls) {
+  static DoubleSegment of(Vector from, long[] nulls, IntFunction<long[]> work) {
     int n = from.size();
     double[] values = from.doubles();
     boolean single = from.type().kind() == Type.Kind.F32;
     if (!single && nulls.length == 0 && isVaried(values, n)) {
       return of(from.type(), NO_BITS, Arrays.copyOf(values, n), new float[0], nulls, n);
     }
-    long[] raw = new long[n];
+    long[] raw = work.apply(n);
     long last = 0;
     for (int i = 0; i < n; i++) {
       last = NullBits.get(nulls, i) ? last : Double.doubleToRawLongBits(values[i]);
@@ -75,14 +77,22 @@ record DoubleSegment(
         new DoubleSegment(type, size, bits, doubles, floats, nulls, Double.NaN, Double.NaN);
     double low = Double.NaN;
     double high = Double.NEGATIVE_INFINITY;
-    for (int i = 0; i < size; i++) {
-      double value = values.value(i);
-      boolean isInside = value > low && value < high;
-      if (!isInside && !NullBits.get(nulls, i)) {
-        // The bounds follow Double.compare, which orders -0.0 below 0.0, and NaN above everything.
-        low = Double.compare(value, low) < 0 ? value : low;
-        high = Double.compare(value, high) > 0 ? value : high;
+    Scratch scratch = new Scratch(Budget.NONE, Longs.batchLength(size));
+    for (int from = 0; from < size; from += Scratch.ROWS) {
+      Scratch.Mark mark = scratch.mark();
+      int n = Math.min(Scratch.ROWS, size - from);
+      double[] batch = values.read(from, n, scratch).doubles();
+      for (int i = 0; i < n; i++) {
+        double value = batch[i];
+        boolean isInside = value >= low && value <= high && value != 0;
+        if (!isInside && !NullBits.get(nulls, from + i)) {
+          // The bounds follow Double.compare, which orders -0.0 below 0.0, and NaN above
+          // everything.
+          low = Double.compare(value, low) < 0 ? value : low;
+          high = Double.compare(value, high) > 0 ? value : high;
+        }
       }
+      scratch.release(mark);
     }
     return new DoubleSegment(type, size, bits, doubles, floats, nulls, low, high);
   }

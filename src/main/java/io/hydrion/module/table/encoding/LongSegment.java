@@ -5,6 +5,7 @@ import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * above its high one.
  */
 record LongSegment(Type type, Longs values, long[] nulls, long low, long high) implements Segment {
-  static LongSegment of(Vector from, long[] nulls) {
+  static LongSegment of(Vector from, long[] nulls, IntFunction<long[]> work) {
     long[] values = from.longs();
     int n = from.size();
     long low = Long.MAX_VALUE;
@@ -25,7 +26,7 @@ record LongSegment(Type type, Longs values, long[] nulls, long low, long high) i
     }
     if (nulls.length > 0) {
       // NULLs take a neighbouring value, so that they do not widen the range or break runs.
-      long[] filled = new long[n];
+      long[] filled = work.apply(n);
       long last = low > high ? 0 : low;
       for (int i = 0; i < n; i++) {
         last = NullBits.get(nulls, i) ? last : values[i];

@@ -5,6 +5,7 @@ import io.hydrion.module.table.data.Comparison;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /** The values of one column in one row group: immutable, and read by any number of threads. */
@@ -68,11 +69,20 @@ public sealed interface Segment permits OpenSegment, LongSegment, DoubleSegment,
 
   /** Encodes all rows of a vector; strings can be given a dictionary even if they rarely repeat. */
   static Segment encode(Vector values, boolean needsDictionary) {
+    return encode(values, needsDictionary, long[]::new);
+  }
+
+  /**
+   * Like {@link #encode(Vector, boolean)}, for callers that reuse its temporary memory.
+   *
+   * @param work returns an array of at least the given length; called at most once
+   */
+  static Segment encode(Vector values, boolean needsDictionary, IntFunction<long[]> work) {
     long[] nulls = NullBits.of(values);
     return switch (values.type().storage()) {
-      case LONG -> LongSegment.of(values, nulls);
-      case DOUBLE -> DoubleSegment.of(values, nulls);
-      case BYTES -> StringSegment.of(values, nulls, needsDictionary);
+      case LONG -> LongSegment.of(values, nulls, work);
+      case DOUBLE -> DoubleSegment.of(values, nulls, work);
+      case BYTES -> StringSegment.of(values, nulls, needsDictionary, work);
     };
   }
 }

@@ -11,8 +11,10 @@ import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.util.Bytes;
+import it.unimi.dsi.fastutil.HashCommon;
 import java.util.Arrays;
 import java.util.SplittableRandom;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,15 +32,19 @@ record StringSegment(
 
   private static final int SAMPLED_ROWS_MIN = 4 * Scratch.ROWS;
   private static final int SAMPLED_REPEATS_MAX = 20;
+  private static final int CACHE_SLOTS = 1024;
 
-  static StringSegment of(Vector from, long[] nulls, boolean needsDictionary) {
+  static StringSegment of(
+      Vector from, long[] nulls, boolean needsDictionary, IntFunction<long[]> work) {
     int n = from.size();
     if (needsDictionary || mayRepeat(from)) {
-      long[] codes = new long[n];
+      long[] codes = work.apply(n);
       StringPool dictionary =
           dictionary(from, nulls, needsDictionary ? n : dictionaryMax(n), codes);
       if (dictionary != null) {
-        return of(from.type(), dictionary.trimmed(), Longs.encode(codes, n), nulls, n);
+        Longs encoded =
+            n == 0 ? NO_CODES : Longs.encode(codes, n, 0, Math.max(0, dictionary.size() - 1));
+        return of(from.type(), dictionary.trimmed(), encoded, nulls, n);
       }
     }
     return of(from.type(), exact(from), NO_CODES, nulls, n);
@@ -84,28 +90,40 @@ record StringSegment(
   private static @Nullable StringPool dictionary(
       Vector from, long[] nulls, int stringsMax, long[] codes) {
     StringTable distinct = new StringTable(Budget.NONE);
-    // If the strings come from a dictionary, hash each only once: this has its code, plus one.
-    boolean isCoded = from.entries() != null && from.pool().size() <= 4L * codes.length;
-    int[] known = new int[isCoded ? from.pool().size() + 1 : 0];
-    long last = 0;
-    for (int i = 0; i < codes.length; i++) {
-      int entry = from.entry(i);
-      if (NullBits.get(nulls, i)) {
-        codes[i] = last;
-        continue;
-      }
-      last = isCoded ? known[entry] - 1 : -1;
-      if (last < 0) {
-        last = distinct.add(from.pool(), entry);
-        if (distinct.size() > stringsMax) {
-          return null;
-        } else if (isCoded) {
-          known[entry] = (int) last + 1;
+    StringPool pool = from.pool();
+    int n = from.size();
+    // A direct-mapped cache of codes saves most hashing. Strings from a dictionary are known by
+    // their entry, and short ones by their bytes. The key 0 stands for any other.
+    boolean isCoded = from.entries() != null && pool.size() <= 4L * n;
+    int slots = isCoded ? pool.size() + 1 : Math.min(CACHE_SLOTS, Integer.highestOneBit(n | 1));
+    long[] keys = new long[isCoded ? 0 : slots];
+    int[] known = new int[slots]; // each code plus one
+    int last = 0;
+    for (int i = 0; i < n; i++) {
+      if (!NullBits.get(nulls, i)) {
+        int entry = from.entry(i);
+        long key = isCoded ? 0 : shortKey(pool, entry);
+        int slot = isCoded ? entry : (int) HashCommon.mix(key) & (slots - 1);
+        last = isCoded || (key != 0 && keys[slot] == key) ? known[slot] - 1 : -1;
+        if (last < 0) {
+          last = distinct.add(pool, entry);
+          if (distinct.size() > stringsMax) {
+            return null;
+          } else if (!isCoded) {
+            keys[slot] = key;
+          }
+          known[slot] = last + 1;
         }
       }
       codes[i] = last;
     }
     return distinct.pool();
+  }
+
+  /** Returns a number that only equal strings share, or 0 for one of more than seven bytes. */
+  private static long shortKey(StringPool pool, int entry) {
+    int length = pool.length(entry);
+    return length < Long.BYTES ? prefix(pool, entry) | (length + 1L) << 56 : 0;
   }
 
   /**

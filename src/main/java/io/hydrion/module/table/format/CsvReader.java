@@ -139,7 +139,7 @@ final class CsvReader extends TableFile {
   private void profile(CsvRecords records, Chunk chunk, int rowsMax, List<FieldProfile> profiles) {
     FieldProfile[] to = profiles.toArray(FieldProfile[]::new);
     try (CsvScanner in = records.scan(chunk, query.budget())) {
-      for (int row = 0; row < rowsMax && records.next(in); row++) {
+      for (int left = rowsMax; left > 0 && records.nextBatch(in, left); left -= in.records()) {
         for (int field = 0; field < Math.min(to.length, in.size()); field++) {
           to[field].add(in, field);
         }
@@ -350,33 +350,55 @@ final class CsvReader extends TableFile {
 
     @Override
     public void read(Rows rows, Consumer<Rows> to) {
+      try {
+        parse(rows, CsvScanner.BATCH_RECORDS_MAX);
+      } catch (TableException e) {
+        // A batch is parsed by columns, so an earlier line may have another error.
+        rows.clear();
+        parse(rows, 1);
+        throw e;
+      }
+      if (rows.size() > 0) {
+        to.accept(rows);
+        rows.clear();
+      }
+    }
+
+    private void parse(Rows rows, int batchRows) {
       @Nullable FieldParser[] parsers = parsers(rows);
       Budget memory = query.budget().child();
       try (CsvScanner in = found.records.scan(chunk, memory)) {
-        while (found.records.next(in)) {
-          if (in.size() != parsers.length) {
+        while (found.records.nextBatch(in, batchRows)) {
+          boolean isAscii = in.isAscii();
+          for (int record = 0; in.size() != parsers.length && record < in.records(); record++) {
+            in.select(record);
             checkSize(in);
           }
           for (int field = 0; field < parsers.length; field++) {
             FieldParser parser = parsers[field];
             if (parser != null) {
-              parser.append(in, field);
-            } else if (field < in.size() && !in.isBlank(field)) {
-              throw TableException.format(
-                  "line %d, column %d: the table has no column for this value",
-                  in.line(field), field + 1);
+              parser.append(in, field, isAscii);
+            } else if (field < in.size()) {
+              checkBlank(in, field);
             }
           }
           for (int column : missing) {
-            rows.appendDefault(column, 1);
+            rows.appendDefault(column, in.records());
           }
           // Charge work for every column, even if the CSV line has fewer fields.
-          memory.spend(parsers.length + missing.length);
+          memory.spend((long) in.records() * (parsers.length + missing.length));
         }
       }
-      if (rows.size() > 0) {
-        to.accept(rows);
-        rows.clear();
+    }
+
+    private static void checkBlank(CsvScanner in, int field) {
+      for (int record = 0; record < in.records(); record++) {
+        in.select(record);
+        if (!in.isBlank(field)) {
+          throw TableException.format(
+              "line %d, column %d: the table has no column for this value",
+              in.line(field), field + 1);
+        }
       }
     }
 
@@ -386,6 +408,7 @@ final class CsvReader extends TableFile {
         Column column = columns.get(i);
         if (column != null) {
           ColumnBuilder values = rows.column(rows.schema().indexOf(column.name()));
+          values.reserve((int) Math.min(chunk.rows(), bytes() / parsers.length));
           parsers[i] =
               new FieldParser(column, values, options, mark, found.fields.get(i).datePatterns());
         }

@@ -5,7 +5,6 @@ import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.format.CsvScanner.Position;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The records below a CSV file's header, divided into chunks that threads can read at the same
@@ -26,10 +25,14 @@ final class CsvRecords {
   private long blankRecords;
 
   private long firstBlankLine;
-  private @Nullable Position last;
+
+  /** Where the last record with a value begins. The line is 0 if there is none. */
+  private long lastOffset;
+
+  private long lastLine;
 
   /** A range of the file with up to a row group of records. */
-  record Chunk(Position start, long end) {}
+  record Chunk(Position start, long end, int rows) {}
 
   CsvRecords(
       ByteSource source,
@@ -42,22 +45,25 @@ final class CsvRecords {
     this.dialect = dialect;
     this.fields = fields;
     this.isStrict = isStrict;
-    try (CsvScanner in = scan(new Chunk(start, source.length()), memory)) {
+    try (CsvScanner in = scan(start, source.length(), memory)) {
       for (Position from = start; from.offset() < source.length(); from = in.position()) {
-        skipChunk(in, from.offset() + CHUNK_BYTES);
-        chunks.add(new Chunk(from, in.position().offset()));
+        int rows = skipChunk(in, from.offset() + CHUNK_BYTES);
+        chunks.add(new Chunk(from, in.position().offset(), rows));
       }
     }
   }
 
-  private void skipChunk(CsvScanner in, long end) {
-    Position at = in.position();
-    for (int rows = 0; rows < RowGroup.ROWS && at.offset() < end; at = in.position()) {
+  /** Returns the number of rows that it has passed. */
+  private int skipChunk(CsvScanner in, long end) {
+    int rows = 0;
+    while (rows < RowGroup.ROWS && in.position().offset() < end) {
+      Position at = in.position();
       boolean hasValue = in.trySkip();
       if (!hasValue && !in.next()) {
-        return;
+        break;
       } else if (hasValue || !in.isBlank()) {
-        last = at;
+        lastOffset = at.offset();
+        lastLine = at.line();
         rows++;
       } else {
         rows += isRow(in) ? 1 : 0;
@@ -66,6 +72,7 @@ final class CsvRecords {
         }
       }
     }
+    return rows;
   }
 
   List<Chunk> chunks() {
@@ -73,13 +80,18 @@ final class CsvRecords {
   }
 
   CsvScanner scan(Chunk chunk, Budget memory) {
-    return new CsvScanner(source, dialect, chunk.start, chunk.end, memory);
+    return scan(chunk.start, chunk.end, memory);
   }
 
-  /** Goes to the next record that is a row of the table; false at the end. */
-  boolean next(CsvScanner in) {
+  private CsvScanner scan(Position start, long end, Budget memory) {
+    return new CsvScanner(source, dialect, start, end, memory);
+  }
+
+  /** Goes to the next batch of records that are rows of the table; false at the end. */
+  boolean nextBatch(CsvScanner in, int rowsMax) {
     while (in.next()) {
       if (isRow(in)) {
+        in.extendBatch(rowsMax);
         return true;
       }
     }
@@ -101,13 +113,13 @@ final class CsvRecords {
           "rows without values, such as line %s, are skipped (%s in all): %s keeps them"
               .formatted(firstBlankLine, blankRecords, options.spell("STRICT")));
     }
-    if (last != null && fields > 1 && !isStrict) {
-      try (CsvScanner in = scan(new Chunk(last, source.length()), memory)) {
+    if (lastLine > 0 && fields > 1 && !isStrict) {
+      try (CsvScanner in = scan(new Position(lastOffset, lastLine), source.length(), memory)) {
         String label = in.next() ? in.value(0).strip().shown() : "";
         if (label.matches("(?i)((grand )?totals?|sum|summe|gesamt):?")) {
           notes.add(
               "line %s, '%s', looks like a row of totals, but is loaded like the others"
-                  .formatted(last.line(), label));
+                  .formatted(lastLine, label));
         }
       }
     }

@@ -6,6 +6,7 @@ import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.DatePattern;
 import io.hydrion.module.table.data.ParsedTime;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Utf8;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -14,7 +15,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Splits a range of a CSV file (RFC 4180, with any line ending) into records and fields, reading it
- * one window at a time.
+ * one window at a time. Adjacent records can form a batch, so that callers loop over one column at
+ * a time, in which the CPU predicts their branches.
  *
  * <p>A CSV library would not do: we must tell a quoted empty field from a bare one, keep invalid
  * UTF-8, and count memory.
@@ -32,8 +34,15 @@ final class CsvScanner implements AutoCloseable {
   /** Multiplying by this moves the high bits of all bytes into the highest byte. */
   private static final long GATHER = 0x0002040810204081L;
 
-  /** In {@link #doubledQuotes}, marks a field that is not in quotes. */
-  private static final int UNQUOTED = -1;
+  /** The limits of a batch, which keep it in the CPU's cache. */
+  static final int BATCH_RECORDS_MAX = 512;
+
+  private static final int BATCH_FIELDS_MAX = 4 * Schema.COLUMNS_MAX;
+
+  /** The flags of a {@link #span}: the field is in quotes, and it has doubled ones within. */
+  private static final long QUOTED = 1L << 31;
+
+  private static final long ESCAPED = 1L << 63;
 
   private final ByteSource source;
   private final long limit;
@@ -52,15 +61,23 @@ final class CsvScanner implements AutoCloseable {
   /** The file offset at which the window ends. */
   private long position;
 
-  private long line;
   private long nextLine;
 
-  /** The number of fields in the current record. */
+  /** The number of records in the batch, and that of the fields in each. */
+  private int records;
+
   private int size;
 
-  private final int[] starts = new int[Schema.COLUMNS_MAX];
-  private final int[] ends = new int[Schema.COLUMNS_MAX];
-  private final int[] doubledQuotes = new int[Schema.COLUMNS_MAX];
+  /** The batch's fields, record after record, and the line in which each record begins. */
+  private final long[] spans = new long[BATCH_FIELDS_MAX + Schema.COLUMNS_MAX];
+
+  private final long[] lines = new long[BATCH_RECORDS_MAX];
+
+  /** The current record of the batch, and the index of its first span. */
+  private int current;
+
+  private int first;
+
   private byte[] unescaped = Bytes.EMPTY;
 
   /**
@@ -129,15 +146,45 @@ final class CsvScanner implements AutoCloseable {
     nextLine = from.line;
   }
 
-  /** Goes to the next record, which may be an empty line; false at the end. */
+  /** Goes to the next record, which may be an empty line, as a batch of one; false at the end. */
   boolean next() {
     if (at == end && position == limit) {
       return false;
     }
-    while (!trySplitPlain() && !split()) {
+    select(0);
+    while (!split()) {
       moveWindow();
     }
+    records = 1;
     return true;
+  }
+
+  /** Adds the following records to the batch, while they have as many fields and are not blank. */
+  void extendBatch(int recordsMax) {
+    int fields = size;
+    int max = Math.min(recordsMax, Math.min(BATCH_RECORDS_MAX, BATCH_FIELDS_MAX / fields));
+    for (; records < max && at < end; records++) {
+      int start = at;
+      select(records);
+      if (!split() || size != fields || isBlank()) {
+        at = start;
+        nextLine = lines[current];
+        size = fields;
+        break;
+      }
+    }
+    select(0);
+  }
+
+  /** The number of records in the batch. */
+  int records() {
+    return records;
+  }
+
+  /** Makes a record of the batch the current one. */
+  void select(int record) {
+    current = record;
+    first = record * size;
   }
 
   /**
@@ -176,36 +223,33 @@ final class CsvScanner implements AutoCloseable {
   }
 
   /**
-   * Splits the next record if it has no quote, and ends well before the window does. Unlike {@link
-   * #split}, it has no branch that depends on the length of a field.
+   * Splits the next record into fields. Returns false if the window ends before the record is known
+   * to be complete. Up to a quote, it has no branch that depends on the length of a field.
    */
-  private boolean trySplitPlain() {
-    int field = 0;
+  private boolean split() {
+    lines[current] = nextLine;
+    int next = first;
+    int nextMax = trims ? first : first + Schema.COLUMNS_MAX - Long.SIZE;
     int start = at;
-    for (int block = at; !trims && block < end - Long.SIZE; block += Long.SIZE) {
-      if (field >= Schema.COLUMNS_MAX - Long.SIZE) {
-        return false;
-      }
+    for (int block = at; block < end - Long.SIZE && next < nextMax; block += Long.SIZE) {
       for (long found = candidates(block); found != 0; found &= found - 1) {
         int i = block + Long.numberOfTrailingZeros(found);
         byte b = text[i];
-        if (ends(delimiter, b)) {
-          starts[field] = start;
-          ends[field] = i;
-          doubledQuotes[field++] = UNQUOTED;
+        if (b == delimiter) {
+          spans[next++] = range(start, i);
           start = i + 1;
-          if (b != delimiter) {
-            at = b == '\r' && text[start] == '\n' ? start + 1 : start;
-            size = field;
-            line = nextLine++;
-            return true;
-          }
+        } else if (b == '\n' || b == '\r') {
+          spans[next++] = range(start, i);
+          at = i + (b == '\r' && text[i + 1] == '\n' ? 2 : 1);
+          size = next - first;
+          nextLine++;
+          return true;
         } else if (b == quote) {
-          return false;
+          return splitRest(start, next - first);
         }
       }
     }
-    return false;
+    return splitRest(start, next - first);
   }
 
   /** Returns a bit for each of 64 bytes that may be a delimiter, a quote or a line break. */
@@ -215,7 +259,7 @@ final class CsvScanner implements AutoCloseable {
     long found = 0;
     for (int i = 0; i < Long.SIZE; i += Long.BYTES) {
       long word = Bytes.getLong(text, block + i);
-      long bytes = matches(word, delimiters) | (((word ^ quotes) - LOW_BITS) & ~word & HIGH_BITS);
+      long bytes = (borrows(word, delimiters) | ((word ^ quotes) - LOW_BITS)) & ~word & HIGH_BITS;
       found |= ((bytes * GATHER) >>> 56) << i;
     }
     return found;
@@ -226,52 +270,50 @@ final class CsvScanner implements AutoCloseable {
    * CR. It may also set those of bytes behind such a one.
    */
   private static long matches(long word, long pattern) {
-    return (((word ^ pattern) - LOW_BITS) | (word - LOW_BITS * ('\r' + 1))) & ~word & HIGH_BITS;
+    return borrows(word, pattern) & ~word & HIGH_BITS;
   }
 
-  /**
-   * Splits the next record into fields. Returns false if the window ends before the record is known
-   * to be complete.
-   */
-  private boolean split() {
+  private static long borrows(long word, long pattern) {
+    return ((word ^ pattern) - LOW_BITS) | (word - LOW_BITS * ('\r' + 1));
+  }
+
+  /** Continues {@link #split} at the start of a field, one field at a time. */
+  private boolean splitRest(int from, int fieldsBefore) {
     boolean hasMore = position < limit;
-    line = nextLine;
     int breaks = 0;
-    for (int i = at, field = 0; ; i++, field++) {
+    for (int i = from, field = fieldsBefore; ; i++, field++) {
       if (field == Schema.COLUMNS_MAX) {
-        throw TableException.format("line %d has more than %d fields", line, field);
+        throw TableException.format("line %d has more than %d fields", nextLine, field);
       }
       i = trims ? skipSpaces(i) : i;
+      int start = i;
       if (i < end && text[i] == quote) {
-        starts[field] = i + 1;
-        int doubled = 0;
+        long flags = QUOTED;
         for (i = find(quote, i + 1); i < end; i = find(quote, i + 1)) {
           if (text[i] != quote) {
             breaks += text[i] == '\n' ? 1 : 0;
           } else if (i + 1 < end && text[i + 1] == quote) {
-            doubled++;
+            flags |= ESCAPED;
             i++;
           } else {
             break;
           }
         }
+        spans[first + field] = range(start + 1, i) | flags;
         if (i == end && !hasMore) {
           throw wrongQuote(field, "a quote is not closed");
         }
-        doubledQuotes[field] = doubled;
-        ends[field] = i;
         i = delimiter == ' ' ? i + 1 : skipSpaces(i + 1);
         if (i < end && !ends(delimiter, text[i])) {
           throw wrongQuote(field, "there is text after a closing quote");
         }
       } else {
-        starts[field] = i;
-        doubledQuotes[field] = UNQUOTED;
         i = find(delimiter, i);
-        ends[field] = i;
-        while (trims && ends[field] > starts[field] && text[ends[field] - 1] == ' ') {
-          ends[field]--;
+        int last = i;
+        while (trims && last > start && text[last - 1] == ' ') {
+          last--;
         }
+        spans[first + field] = range(start, last);
       }
       if (i + 1 >= end && hasMore) {
         return false;
@@ -279,7 +321,7 @@ final class CsvScanner implements AutoCloseable {
         boolean isCrLf = i + 1 < end && text[i] == '\r' && text[i + 1] == '\n';
         at = Math.min(end, i + (isCrLf ? 2 : 1));
         size = field + 1;
-        nextLine = line + breaks + 1;
+        nextLine += breaks + 1;
         return true;
       }
     }
@@ -341,22 +383,23 @@ final class CsvScanner implements AutoCloseable {
 
   /** Whether a field has nothing but white space, and no quotes. */
   boolean isBlank(int field) {
-    for (int i = starts[field]; i < ends[field]; i++) {
+    long span = spans[first + field];
+    for (int i = start(span); i < end(span); i++) {
       if (text[i] != ' ' && text[i] != '\t') {
         return false;
       }
     }
-    return !isQuoted(field);
+    return !isQuoted(span);
   }
 
   boolean isEmptyLine() {
-    return size == 1 && starts[0] == ends[0] && !isQuoted(0);
+    return size == 1 && length(spans[first]) == 0 && !isQuoted(spans[first]);
   }
 
   /** The line in which a field begins, counted from 1. */
   long line(int field) {
-    long number = line;
-    for (int i = starts[0]; i < starts[Math.min(field, size - 1)]; i++) {
+    long number = lines[current];
+    for (int i = start(spans[first]); i < start(spans[first + Math.min(field, size - 1)]); i++) {
       number += text[i] == '\n' ? 1 : 0;
     }
     return number;
@@ -369,45 +412,58 @@ final class CsvScanner implements AutoCloseable {
 
   // Loops over all fields of a file use the following methods, which allocate nothing.
 
-  /** The window in which the fields of the record lie, without their enclosing quotes. */
+  /** The window in which the fields of the batch lie, without their enclosing quotes. */
   byte[] text() {
     return text;
   }
 
-  int start(int field) {
-    return starts[field];
+  /** Whether the whole batch is ASCII. */
+  boolean isAscii() {
+    return Utf8.isAscii(text, start(spans[0]), at - start(spans[0]));
   }
 
-  int end(int field) {
-    return ends[field];
+  /** Returns the range of a field in the window, with its flags. Static methods take it apart. */
+  long span(int record, int field) {
+    return spans[record * size + field];
   }
 
-  boolean isQuoted(int field) {
-    return doubledQuotes[field] != UNQUOTED;
+  private static long range(int start, int end) {
+    return start | (long) end << Integer.SIZE;
+  }
+
+  static int start(long span) {
+    return (int) span & Integer.MAX_VALUE;
+  }
+
+  static int end(long span) {
+    return (int) (span >>> Integer.SIZE) & Integer.MAX_VALUE;
+  }
+
+  static int length(long span) {
+    return end(span) - start(span);
+  }
+
+  static boolean isQuoted(long span) {
+    return (span & QUOTED) != 0;
   }
 
   /** Whether a field has doubled quotes, so that its range of the window is not its value. */
-  boolean isEscaped(int field) {
-    return doubledQuotes[field] > 0;
+  static boolean isEscaped(long span) {
+    return (span & ESCAPED) != 0;
   }
 
   /** Returns a field of the current record. Omitted trailing fields are empty. */
   Value value(int field) {
-    if (field >= size) {
-      return new Value(text, 0, 0, false);
+    long span = field < size ? spans[first + field] : 0;
+    if (!isEscaped(span)) {
+      return new Value(text, start(span), length(span), isQuoted(span));
+    } else if (unescaped.length < length(span)) {
+      memory.reserve(length(span) - unescaped.length);
+      unescaped = Heap.newBytes(length(span));
     }
-    int start = starts[field];
-    if (!isEscaped(field)) {
-      return new Value(text, start, ends[field] - start, isQuoted(field));
-    }
-    int length = ends[field] - start - doubledQuotes[field];
-    if (unescaped.length < length) {
-      memory.reserve(length - unescaped.length);
-      unescaped = Heap.newBytes(length);
-    }
-    for (int from = start, to = 0; to < length; to++) {
-      unescaped[to] = text[from];
-      from += text[from] == quote ? 2 : 1;
+    int length = 0;
+    for (int from = start(span); from < end(span); from += text[from] == quote ? 2 : 1) {
+      unescaped[length++] = text[from];
     }
     return new Value(unescaped, 0, length, true);
   }

@@ -1,5 +1,9 @@
 package io.hydrion.module.table.format;
 
+import static io.hydrion.module.table.format.CsvScanner.end;
+import static io.hydrion.module.table.format.CsvScanner.length;
+import static io.hydrion.module.table.format.CsvScanner.start;
+
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.DatePattern;
@@ -42,6 +46,11 @@ final class FieldParser {
   private final int nullLengthMax;
 
   private @Nullable DatePattern pattern;
+
+  /** Where a batch's strings begin, and their lengths. */
+  private int[] starts = {};
+
+  private int[] lengths = {};
 
   /**
    * @param patterns the formats that the column's dates may have
@@ -87,11 +96,101 @@ final class FieldParser {
     return value.length() == 0;
   }
 
-  /** Appends a field of the scanner's record. An error names its line and column. */
-  void append(CsvScanner in, int field) {
+  /**
+   * Appends a field of each record in the scanner's batch. An error names its line and column.
+   *
+   * @param isAscii whether the batch is known to be ASCII
+   */
+  void append(CsvScanner in, int field, boolean isAscii) {
+    for (int record = 0; record < in.records(); record++) {
+      record =
+          switch (field < in.size() ? shortcut : Shortcut.NONE) {
+            case INTEGER, DATE, TIMESTAMP -> appendLongs(in, field, record);
+            case DOUBLE -> appendDoubles(in, field, record);
+            case STRING -> appendStrings(in, field, record, isAscii);
+            case DECIMAL, NONE -> record;
+          };
+      if (record < in.records()) {
+        in.select(record);
+        appendCurrent(in, field);
+      }
+    }
+  }
+
+  // Each of these loops stops at a value that has no fast path, and returns its record.
+
+  private int appendLongs(CsvScanner in, int field, int from) {
+    byte[] text = in.text();
+    for (int record = from; record < in.records(); record++) {
+      long span = in.span(record, field);
+      long value = mayBeNull(text, span) ? PlainValues.NONE : plainLong(text, span);
+      if (value == PlainValues.NONE || value < min || value > max) {
+        return record;
+      }
+      to.append(value);
+    }
+    return in.records();
+  }
+
+  private long plainLong(byte[] text, long span) {
+    if (shortcut == Shortcut.INTEGER) {
+      return PlainValues.integer(text, start(span), end(span));
+    }
+    return shortcut == Shortcut.DATE
+        ? PlainValues.day(text, start(span), end(span))
+        : PlainValues.micros(text, start(span), end(span));
+  }
+
+  private int appendDoubles(CsvScanner in, int field, int from) {
+    byte[] text = in.text();
+    for (int record = from; record < in.records(); record++) {
+      long span = in.span(record, field);
+      double value =
+          mayBeNull(text, span) ? Double.NaN : PlainValues.toDouble(text, start(span), end(span));
+      if (Double.isNaN(value)) {
+        return record;
+      }
+      to.append(value);
+    }
+    return in.records();
+  }
+
+  private int appendStrings(CsvScanner in, int field, int from, boolean isAscii) {
+    if (starts.length < in.records()) {
+      starts = new int[in.records()];
+      lengths = new int[in.records()];
+    }
+    byte[] text = in.text();
+    int count = 0;
+    for (; from + count < in.records(); count++) {
+      long span = in.span(from + count, field);
+      if (mayBeNull(text, span)
+          || CsvScanner.isEscaped(span)
+          || !(isAscii || Utf8.isAscii(text, start(span), length(span)))) {
+        break;
+      }
+      starts[count] = start(span);
+      lengths[count] = length(span);
+    }
+    to.append(text, starts, lengths, count);
+    return from + count;
+  }
+
+  private boolean mayBeNull(byte[] text, long span) {
+    return length(span) <= nullLengthMax
+        && isNull(new CsvScanner.Value(text, start(span), length(span), false), nulls);
+  }
+
+  private void appendCurrent(CsvScanner in, int field) {
+    CsvScanner.Value value = in.value(field);
     try {
-      if (field >= in.size() || !tryShortcut(in, field)) {
-        append(in.value(field));
+      if ((shortcut == Shortcut.DOUBLE || shortcut == Shortcut.DECIMAL)
+          && value.length() > 0
+          && !isNull(value, nulls)
+          && PlainValues.isDecimal(value.bytes(), value.start(), value.start() + value.length())) {
+        ValueText.append(to, value.bytes(), value.start(), value.length());
+      } else {
+        append(value);
       }
     } catch (TableException e) {
       if (e.reason() != TableException.Reason.VALUE) {
@@ -101,52 +200,6 @@ final class FieldParser {
           "line %d, column %d (%s): %s",
           in.line(field), field + 1, column.name(), String.valueOf(e.getMessage()));
     }
-  }
-
-  private boolean tryShortcut(CsvScanner in, int field) {
-    byte[] text = in.text();
-    int start = in.start(field);
-    int end = in.end(field);
-    if (start == end || (end - start <= nullLengthMax && isNull(in.value(field), nulls))) {
-      return false;
-    }
-    long value = PlainValues.NONE;
-    switch (shortcut) {
-      case INTEGER -> value = PlainValues.integer(text, start, end);
-      case DATE -> value = PlainValues.day(text, start, end);
-      case TIMESTAMP -> value = PlainValues.micros(text, start, end);
-      case DOUBLE -> {
-        double number = PlainValues.toDouble(text, start, end);
-        if (Double.isNaN(number)) {
-          return tryDecimal(text, start, end);
-        }
-        to.append(number);
-        return true;
-      }
-      case DECIMAL -> {
-        return tryDecimal(text, start, end);
-      }
-      case STRING -> {
-        if (!in.isEscaped(field) && Utf8.isAscii(text, start, end - start)) {
-          to.append(text, start, end - start);
-          return true;
-        }
-      }
-      case NONE -> {}
-    }
-    if (value == PlainValues.NONE || value < min || value > max) {
-      return false;
-    }
-    to.append(value);
-    return true;
-  }
-
-  private boolean tryDecimal(byte[] text, int start, int end) {
-    boolean isPlain = PlainValues.isDecimal(text, start, end);
-    if (isPlain) {
-      ValueText.append(to, text, start, end - start);
-    }
-    return isPlain;
   }
 
   /** Appends any value. Outside of string columns, a marker such as NA is NULL. */

@@ -3,7 +3,6 @@ package io.hydrion.module.table.format;
 import io.hydrion.module.table.data.DatePattern;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.util.Bytes;
-import java.util.BitSet;
 import java.util.EnumMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -33,7 +32,7 @@ final class FieldProfile {
   private final ColumnProfile withComma;
 
   /** The {@link PlainValues#shape shapes} so far. Another value of one of them adds nothing. */
-  private final BitSet shapes = new BitSet();
+  private final long[] shapes = new long[PlainValues.SHAPES / Long.SIZE];
 
   private final Set<String> nullMarkers = new LinkedHashSet<>();
   private boolean isText;
@@ -60,22 +59,47 @@ final class FieldProfile {
     isStrict = options.isStrict();
   }
 
-  /** Adds a field of the scanner's record. */
+  /** Adds a field of each record in the scanner's batch. */
   void add(CsvScanner in, int field) {
+    for (int record = 0; record < in.records(); record++) {
+      record = isText ? skipTexts(in, field, record) : skipKnownShapes(in, field, record);
+      if (record < in.records()) {
+        in.select(record);
+        int shape = shape(in, record, field);
+        if (addValue(in, field) && shape != 0) {
+          shapes[shape >>> 6] |= 1L << shape;
+        }
+      }
+    }
+  }
+
+  /** Returns the next record whose text may need a note, or the end of the batch. */
+  private int skipTexts(CsvScanner in, int field, int from) {
     byte[] text = in.text();
-    int start = in.start(field);
-    int end = in.end(field);
-    if (isText) {
+    for (int record = from; record < in.records(); record++) {
+      int start = CsvScanner.start(in.span(record, field));
+      int end = CsvScanner.end(in.span(record, field));
       if (ColumnProfile.mayBeNullMarker(text, start, end)
           || (padded == null && start < end && (text[start] == ' ' || text[end - 1] == ' '))) {
-        addValue(in, field);
+        return record;
       }
-      return;
     }
-    int shape = PlainValues.shape(text, start, end);
-    if ((shape == 0 || !shapes.get(shape)) && addValue(in, field)) {
-      shapes.set(shape);
+    return in.records();
+  }
+
+  private int skipKnownShapes(CsvScanner in, int field, int from) {
+    for (int record = from; record < in.records(); record++) {
+      int shape = shape(in, record, field);
+      if ((shapes[shape >>> 6] >>> shape & 1) == 0) {
+        return record;
+      }
     }
+    return in.records();
+  }
+
+  private static int shape(CsvScanner in, int record, int field) {
+    long span = in.span(record, field);
+    return PlainValues.shape(in.text(), CsvScanner.start(span), CsvScanner.end(span));
   }
 
   /** Returns false if the value is NULL by the options. */

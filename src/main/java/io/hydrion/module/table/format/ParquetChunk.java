@@ -26,6 +26,7 @@ import java.nio.ByteOrder;
 import java.nio.IntBuffer;
 import java.util.Arrays;
 import java.util.Objects;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.zip.CRC32;
 import org.jspecify.annotations.Nullable;
@@ -42,6 +43,9 @@ final class ParquetChunk implements RowAssembler.Values {
   private static final int HEADER_USUAL = 4 << 10;
 
   private static final int HEADER_MAX = 16 << 20;
+
+  /** The number of PLAIN strings that are copied together. */
+  private static final int STRINGS_MAX = 256;
 
   private final ByteSource source;
   private final ParquetColumn column;
@@ -76,6 +80,11 @@ final class ParquetChunk implements RowAssembler.Values {
 
   private int[] codes = {};
   private final ColumnBuilder batch;
+
+  /** Where some PLAIN strings begin, and their lengths. */
+  private int[] starts = {};
+
+  private int[] lengths = {};
 
   /** Whether the values are those of the table's type as they are. */
   private boolean isUnchanged;
@@ -146,8 +155,8 @@ final class ParquetChunk implements RowAssembler.Values {
   }
 
   @Override
-  public @Nullable Vector readCoded(int start, int n, ColumnBuilder to) {
-    Vector coded = ParquetReader.guarded(() -> readCodes(n));
+  public @Nullable Vector readCoded(int start, int n, ColumnBuilder to, IntFunction<int[]> arrays) {
+    Vector coded = ParquetReader.guarded(() -> readCodes(n, arrays));
     if (coded.size() == n) {
       return coded;
     } else if (coded.size() > 0) {
@@ -158,7 +167,7 @@ final class ParquetChunk implements RowAssembler.Values {
   }
 
   /** Reads up to {@code n} rows, for as long as they are strings from a small dictionary. */
-  private Vector readCodes(int n) throws IOException {
+  private Vector readCodes(int n, IntFunction<int[]> arrays) throws IOException {
     boolean isString = column.type().isString();
     int[] indexes = {};
     int size = 0;
@@ -170,7 +179,7 @@ final class ParquetChunk implements RowAssembler.Values {
         && isUnchanged
         && runs != null
         && values.size() <= RowGroup.ROWS) {
-      indexes = size == 0 ? Heap.allocate((long) Integer.BYTES * n, () -> new int[n]) : indexes;
+      indexes = size == 0 ? arrays.apply(n) : indexes;
       int count = Math.min(Math.min(n - size, pageEntries - nextEntry), Scratch.ROWS);
       decodeNext(count);
       nextIndexes(indexes, size, count);
@@ -451,17 +460,25 @@ final class ParquetChunk implements RowAssembler.Values {
     return to.view();
   }
 
-  private static void plainStrings(ByteBuffer data, int count, ColumnBuilder to)
-      throws IOException {
+  private void plainStrings(ByteBuffer data, int count, ColumnBuilder to) throws IOException {
     byte[] from = data.array();
     int at = data.arrayOffset() + data.position();
     int end = at + data.remaining();
-    for (int i = 0; i < count; i++) {
-      int length = Bytes.getInt(from, at);
-      at += Integer.BYTES;
-      require(length >= 0 && length <= end - at);
-      to.append(from, at, length);
-      at += length;
+    if (starts.length < Math.min(count, STRINGS_MAX)) {
+      starts = newInts(Math.min(count, STRINGS_MAX), chunkMemory);
+      lengths = newInts(starts.length, chunkMemory);
+    }
+    for (int left = count; left > 0; left -= starts.length) {
+      int n = Math.min(left, starts.length);
+      for (int i = 0; i < n; i++) {
+        int length = Bytes.getInt(from, at);
+        at += Integer.BYTES;
+        require(length >= 0 && length <= end - at);
+        starts[i] = at;
+        lengths[i] = length;
+        at += length;
+      }
+      to.append(from, starts, lengths, n);
     }
     data.position(at - data.arrayOffset());
   }

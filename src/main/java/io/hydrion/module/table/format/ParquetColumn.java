@@ -234,16 +234,7 @@ final class ParquetColumn {
 
   /** Whether all stored values are those of the table's type as they are. */
   boolean keeps(Vector stored) {
-    long[] values = stored.longs();
-    long min = type().min();
-    long max = type().max();
-    int count = min == Long.MIN_VALUE ? 0 : Math.min(values.length, stored.size());
-    for (int i = 0; i < count; i++) {
-      if (values[i] < min || values[i] > max) {
-        return false;
-      }
-    }
-    return mapping.keepsValues;
+    return mapping.keepsValues && stored.isWithin(type());
   }
 
   int definitionMax() {

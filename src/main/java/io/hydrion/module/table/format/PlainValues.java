@@ -6,6 +6,7 @@ import io.hydrion.util.Bytes;
 import java.time.LocalDate;
 import java.time.Month;
 import java.time.Year;
+import java.util.stream.Stream;
 
 /**
  * Fast paths for the values that fill most CSV files: short numbers, and dates and times in ISO's
@@ -30,18 +31,32 @@ final class PlainValues {
   /** The character 0 in each byte. */
   private static final long ZEROS = 0x3030303030303030L;
 
+  /** The text "0000-00-", and the bytes of its dashes. */
+  private static final long ZERO_MONTH = 0x2d30302d30303030L;
+
+  private static final long DASHES = 0xff0000ff00000000L;
+
+  private static final int[] MONTH_DAYS =
+      Stream.of(Month.values()).mapToInt(Month::minLength).toArray();
+
+  private static final long MARCH_OF_YEAR_0 = LocalDate.of(0, 3, 1).toEpochDay();
+
   private PlainValues() {}
 
   /** Returns the index of the first character in a range that is no digit, or its end. */
   static int skipDigits(byte[] text, int start, int end) {
-    int at = start;
-    // Test eight bytes at once. A loop over single digits would mispredict its end in most fields.
-    for (; at < end && at <= text.length - Long.BYTES; at += Long.BYTES) {
-      long others = nonDigits(Bytes.getLong(text, at) ^ ZEROS);
-      if (others != 0) {
-        return Math.min(end, at + (Long.numberOfTrailingZeros(others) >>> 3));
-      }
+    if (start > text.length - Long.BYTES) {
+      return skipSingleDigits(text, start, end);
     }
+    // Test eight bytes at once. A loop over single digits would mispredict its end in most fields.
+    long others = nonDigits(Bytes.getLong(text, start) ^ ZEROS);
+    return others != 0
+        ? Math.min(end, start + (Long.numberOfTrailingZeros(others) >>> 3))
+        : skipSingleDigits(text, start + Long.BYTES, end);
+  }
+
+  private static int skipSingleDigits(byte[] text, int start, int end) {
+    int at = start;
     while (at < end && text[at] >= '0' && text[at] <= '9') {
       at++;
     }
@@ -58,15 +73,16 @@ final class PlainValues {
    * before and after the decimal mark, and by that mark. Returns 0 if the text is not plain.
    */
   static int shape(byte[] text, int start, int end) {
+    if (end - start >= DATE_LENGTH && text[start + 4] == '-') {
+      return day(text, start, end) != NONE
+          ? DATE
+          : micros(text, start, end) != NONE ? TIMESTAMP : 0;
+    }
     int first = end - start > 1 && text[start] == '-' ? start + 1 : start;
     int mark = skipDigits(text, first, end);
     int whole = mark - first;
     if (whole == 0 || whole > DIGITS_MAX) {
       return 0;
-    } else if (mark < end && text[mark] == '-') {
-      return day(text, start, end) != NONE
-          ? DATE
-          : micros(text, start, end) != NONE ? TIMESTAMP : 0;
     }
     boolean isZero = text[first] == '0';
     if (mark == end) {
@@ -136,23 +152,28 @@ final class PlainValues {
 
   /** Reads a date such as 2026-01-31, as days since 1970. */
   static long day(byte[] text, int start, int end) {
-    if (end - start != DATE_LENGTH || text[start + 4] != '-' || text[start + 7] != '-') {
+    if (end - start != DATE_LENGTH) {
       return NONE;
     }
-    int century = pair(text, start);
-    int years = pair(text, start + 2);
-    int year = 100 * century + years;
-    int month = pair(text, start + 5);
+    long digits = Bytes.getLong(text, start) ^ ZERO_MONTH;
+    long pairs = 10 * digits + (digits >>> Byte.SIZE);
+    int year = 100 * ((int) pairs & 0xff) + ((int) (pairs >>> 16) & 0xff);
+    int month = (int) (pairs >>> 40) & 0xff;
     int day = pair(text, start + 8);
-    if ((century | years) < 0
+    if ((nonDigits(digits) | (digits & DASHES)) != 0
         || year < 1
         || month < 1
         || month > 12
         || day < 1
-        || (day > 28 && day > Month.of(month).length(Year.isLeap(year)))) {
+        || (day > MONTH_DAYS[month - 1] && !(month == 2 && day == 29 && Year.isLeap(year)))) {
       return NONE;
     }
-    return LocalDate.of(year, month, day).toEpochDay();
+    // LocalDate would mispredict its branches. With years that begin in March, none is needed.
+    int early = (month - 3) >> 31;
+    int years = year + early;
+    int months = month - 3 + (early & 12);
+    int leapDays = years / 4 - years / 100 + years / 400;
+    return 365L * years + leapDays + (153 * months + 2) / 5 + day - 1 + MARCH_OF_YEAR_0;
   }
 
   /** Reads a timestamp such as 2026-01-31 23:59:00, as microseconds since 1970. */

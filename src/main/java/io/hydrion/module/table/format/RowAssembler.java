@@ -15,6 +15,7 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -24,8 +25,13 @@ final class RowAssembler {
   interface Values {
     void read(int start, int n, ColumnBuilder to);
 
-    /** Like {@link #read}, but may return the values as codes of a dictionary instead. */
-    default @Nullable Vector readCoded(int start, int n, ColumnBuilder to) {
+    /**
+     * Like {@link #read}, but may return the values as codes of a dictionary instead.
+     *
+     * @param arrays returns an array of at least the given length for the codes
+     */
+    default @Nullable Vector readCoded(
+        int start, int n, ColumnBuilder to, IntFunction<int[]> arrays) {
       read(start, n, to);
       return null;
     }
@@ -107,7 +113,7 @@ final class RowAssembler {
       if (isConverted || first > 0 || column.maxLength() > 0) {
         values.read(start, n, read);
       } else {
-        Vector coded = values.readCoded(start, n, read);
+        Vector coded = values.readCoded(start, n, read, length -> rows.codes(targets[i], length));
         if (coded != null) {
           rows.borrow(targets[i], coded);
         }

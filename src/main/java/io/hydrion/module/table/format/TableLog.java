@@ -32,8 +32,11 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Objects;
+import java.util.Queue;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.function.Supplier;
@@ -280,6 +283,10 @@ public final class TableLog {
 
     private final Query query;
     private final List<Group> groups = new ArrayList<>();
+
+    /** An array for each thread that encodes. As garbage, they would cause most collections. */
+    private final Queue<long[]> spareArrays = new ConcurrentLinkedQueue<>();
+
     private int length = HEADER_BYTES;
     private long rows;
     private int version = ROWS;
@@ -318,14 +325,24 @@ public final class TableLog {
       group.check();
       List<Column> columns = group.schema().columns();
       Segment[] segments = new Segment[columns.size()];
-      IntConsumer encode =
-          i -> segments[i] = Segment.encode(group.vector(i), columns.get(i).hasDictionary());
+      IntConsumer encode = i -> segments[i] = encode(group.vector(i), columns.get(i));
       if (isParallel) {
         query.forEach(segments.length, encode);
       } else {
         IntStream.range(0, segments.length).forEach(encode);
       }
       return group(group.schema(), List.of(segments));
+    }
+
+    private Segment encode(Vector values, Column column) {
+      long[][] work = {Objects.requireNonNullElse(spareArrays.poll(), new long[0])};
+      Segment segment =
+          Segment.encode(
+              values,
+              column.hasDictionary(),
+              length -> work[0] = work[0].length < length ? new long[length] : work[0]);
+      spareArrays.add(work[0]);
+      return segment;
     }
 
     private Group group(Schema schema, List<Segment> segments) {
@@ -367,6 +384,7 @@ public final class TableLog {
 
     /** Returns the change record, which shares the segments instead of decoding them again. */
     public Part finish() {
+      spareArrays.clear();
       List<List<Segment>> all = groups.stream().map(Group::segments).toList();
       return new Part(
           length,

@@ -28,6 +28,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -64,6 +65,16 @@ class CsvTest {
         .hasMessage("line 2, column 3: the first line has 2 fields, and this one 3");
     assertThatThrownBy(() -> read("a,b\n1,\"2\n")).hasMessageContaining("not closed");
     assertThatThrownBy(() -> read("a,c\n")).hasMessage("there is no column 'c'");
+  }
+
+  @Test
+  void ofSeveralErrors_thatOfTheFirstLineIsTold() {
+    Schema numbers = Schema.builder().column("a", Type.I32).column("b", Type.I32).build();
+    for (int good : new int[] {0, 1, CsvScanner.BATCH_RECORDS_MAX - 1}) {
+      byte[] text = Bytes.of("a,b\n" + "1,2\n".repeat(good) + "3,x\ny,4\n");
+      assertThatThrownBy(() -> TestFiles.open(text).read(numbers, any -> {}))
+          .hasMessageStartingWith("line %s, column 2 (b): 'x'", good + 2);
+    }
   }
 
   @Test
@@ -200,6 +211,34 @@ class CsvTest {
       assertThat(PlainValues.micros(text, 0, text.length))
           .isEqualTo(date.atTime(23, 59, 58).toEpochSecond(ZoneOffset.UTC) * 1_000_000);
     }
+  }
+
+  @Test
+  void fastPath_refusesWhatIsNoDate() {
+    String texts =
+        "2023-02-29 1900-02-29 2024-02-30 2024-04-31 2024-13-01 2024-00-10 2024-01-00 0000-01-01"
+            + " 2024/01-01 2024-01,01 2024.01.01 20:4-01-01 2024-0/-01 2024-01-1x";
+    for (String text : texts.split(" ")) {
+      assertThat(PlainValues.day(Bytes.of(text), 0, 10)).as(text).isEqualTo(PlainValues.NONE);
+    }
+    assertThat(PlainValues.day(Bytes.of("2000-02-29"), 0, 10))
+        .isEqualTo(LocalDate.of(2000, 2, 29).toEpochDay());
+  }
+
+  @Test
+  void shortTextsThatDifferInOneByte_stayApart() {
+    List<String> texts =
+        new ArrayList<>(List.of("\0", "a", "a\0", "abcdefg", "abcdefgh", "abcdefgi"));
+    IntStream.range(0, 2000).forEach(i -> texts.add("k" + i));
+    List<List<Object>> rows = new ArrayList<>();
+    StringBuilder csv = new StringBuilder("a,b\n");
+    Random random = new Random(TestSeed.get());
+    for (int i = 0; i < 6000; i++) {
+      String text = texts.get(random.nextInt(i % 2 == 0 ? 6 : texts.size()));
+      rows.add(row(1L, text));
+      csv.append("1,").append(text).append('\n');
+    }
+    assertThat(read(csv.toString())).isEqualTo(rows);
   }
 
   @Test
