@@ -16,6 +16,7 @@ import com.tngtech.archunit.core.domain.JavaModifier;
 import com.tngtech.archunit.core.domain.JavaPackage;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import io.hydrion.cli.Main;
+import io.hydrion.cli.TableMain;
 import io.hydrion.config.Directive;
 import io.hydrion.engine.Modules;
 import io.hydrion.execution.ServerContext;
@@ -478,6 +479,8 @@ class ArchitectureTest {
     noClasses()
         .that()
         .doNotHaveFullyQualifiedName(Main.class.getName())
+        .and()
+        .doNotHaveFullyQualifiedName(TableMain.class.getName())
         .should()
         .accessField(System.class, "out")
         .orShould()

@@ -1,29 +1,18 @@
 package io.hydrion.module.table.tool;
 
-import io.hydrion.memory.NoMemoryException;
-import io.hydrion.module.table.Column;
-import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
-import io.hydrion.module.table.format.ByteSource;
 import io.hydrion.module.table.format.CsvOptions;
 import io.hydrion.module.table.format.LoadOptions;
 import io.hydrion.tool.ConnectionOptions;
-import io.hydrion.tool.ShellSession;
 import io.hydrion.tool.Tool;
-import io.hydrion.util.io.OsErrors;
-import io.hydrion.util.text.Printable;
-import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
-import java.io.UncheckedIOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -50,7 +39,7 @@ public final class TableTool extends Tool {
   private Action action = Action.LOAD;
 
   @Parameters(index = "1", paramLabel = "FILE", description = "- for standard input")
-  private Path file = Path.of("-");
+  private Path file = FileLoad.STANDARD_INPUT;
 
   @Parameters(
       index = "2",
@@ -105,7 +94,7 @@ public final class TableTool extends Tool {
   private Map<String, String> types = new LinkedHashMap<>();
 
   @Option(names = "-n", description = "a database's number or a store's name")
-  private String database = "0";
+  private String database = FileLoad.DEFAULT_DATABASE;
 
   @Mixin private ConnectionOptions server = new ConnectionOptions();
 
@@ -118,52 +107,27 @@ public final class TableTool extends Tool {
     this.in = in;
   }
 
-  private boolean isStandardInput() {
-    return file.toString().equals("-");
-  }
-
   @Override
   protected @Nullable String validate() {
     if (replaces && appends) {
       return "--replace and --append exclude each other";
     }
-    return key == null && isStandardInput() ? "standard input needs a KEY" : server.validate();
+    return key == null && file.equals(FileLoad.STANDARD_INPUT)
+        ? "standard input needs a KEY"
+        : server.validate();
   }
 
   @Override
   protected int run() {
-    String name =
-        key != null
-            ? key
-            : String.valueOf(file.getFileName()).replaceFirst("(?<=.)\\.[^.]*(\\.gz)?$", "");
+    return load().run(out, err, in);
+  }
+
+  FileLoad load() {
     TableUpload.Mode mode =
         replaces
             ? TableUpload.Mode.REPLACE
             : appends ? TableUpload.Mode.APPEND : TableUpload.Mode.CREATE;
-    try (ShellSession session = server.open(database);
-        LocalFiles files = new LocalFiles(err)) {
-      TableUpload upload = new TableUpload(session, name, files);
-      // A file is read more than once, so a pipe is first copied.
-      ByteSource source =
-          isStandardInput()
-              ? files.copy(in)
-              : Files.isRegularFile(file)
-                  ? files.open(file)
-                  : files.copy(Files.newInputStream(file));
-      for (Column column : upload.run(source, options(), mode).columns()) {
-        out.printf("%-30s %s%n", Printable.line(column.name()), column.type());
-      }
-      out.println(upload.rows() + " rows loaded into " + name);
-      upload.notes().forEach(note -> out.println(Printable.line(note)));
-      return 0;
-    } catch (IOException e) {
-      err.println(OsErrors.textWithFile(e));
-    } catch (UncheckedIOException e) {
-      err.println(OsErrors.textWithFile(Objects.requireNonNull(e.getCause())));
-    } catch (TableException | NoMemoryException e) {
-      err.println(Printable.line(String.valueOf(e.getMessage())));
-    }
-    return 1;
+    return new FileLoad(server, database, file, key, mode, this::options);
   }
 
   private LoadOptions options() {
