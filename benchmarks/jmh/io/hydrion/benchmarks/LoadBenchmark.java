@@ -48,6 +48,11 @@ public final class LoadBenchmark {
    */
   private static final long PART_ROWS = 2_000_000;
 
+  /** A round begins when the processes have used less than a tenth of a core for this long. */
+  private static final int IDLE_MILLIS = 300;
+
+  private static final int IDLE_WAITS_MAX = 1000;
+
   private static final String CHECK =
       """
       SELECT count(*), sum(l_orderkey), sum(l_partkey * l_linenumber),
@@ -67,15 +72,11 @@ public final class LoadBenchmark {
   private final int port;
   private final Process server;
 
-  private interface Clear {
-    void run() throws Exception;
-  }
-
   private interface Load {
     void run(long rows) throws Exception;
   }
 
-  /** The median of the rounds: elapsed and CPU seconds, and the slowest PING in milliseconds. */
+  /** Elapsed and CPU seconds, and the slowest PING in milliseconds. */
   private record Cost(double seconds, double cpuSeconds, double pingMillis) {}
 
   private LoadBenchmark(long rows, int rounds, Path folder, Statement duck) throws IOException {
@@ -185,40 +186,51 @@ public final class LoadBenchmark {
     }
   }
 
+  /** The three ways take turns, so that changes in the machine's speed affect them alike. */
   private void compare(String format) throws Exception {
-    Cost theirs =
-        measure(
-            () -> duck.execute("DROP TABLE IF EXISTS t"),
-            size -> duck.execute("CREATE TABLE t AS FROM '" + file(size, format) + "'"));
-    List<String> expected = new ArrayList<>();
+    Load duckDb = size -> duck.execute("CREATE TABLE t AS FROM '" + file(size, format) + "'");
+    Load command =
+        size -> {
+          for (long sent = 0; sent < size; sent += partRows) {
+            send(file(partRows, format));
+          }
+        };
+    Load tool =
+        size -> {
+          if (start("table", "load", "-p", "" + port, "" + file(size, format), "t").waitFor()
+              != 0) {
+            throw new IllegalStateException(Files.readString(folder.resolve("table.log")));
+          }
+        };
+    List<Cost> theirs = new ArrayList<>();
+    List<Cost> byCommand = new ArrayList<>();
+    List<Cost> byTool = new ArrayList<>();
+    try (Jedis client = connect()) {
+      for (int round = 0; round <= rounds; round++) {
+        long size = round == 0 ? partRows : rows;
+        theirs.add(measure(duckDb, size, client));
+        String expected = round == rounds ? duckAnswer() : "";
+        duck.execute("DROP TABLE t");
+        byCommand.add(measure(command, size, client));
+        checkAndDelete(client, expected);
+        byTool.add(measure(tool, size, client));
+        checkAndDelete(client, expected);
+      }
+    }
+    print(format, "DuckDB", theirs, theirs);
+    print(format, "TABLE.LOAD", byCommand, theirs);
+    print(format, "hydrion table load", byTool, theirs);
+  }
+
+  private String duckAnswer() throws SQLException {
+    List<String> values = new ArrayList<>();
     try (ResultSet answer = duck.executeQuery(CHECK)) {
       answer.next();
       for (int i = 1; i <= answer.getMetaData().getColumnCount(); i++) {
-        expected.add(answer.getString(i));
+        values.add(answer.getString(i));
       }
     }
-    duck.execute("DROP TABLE t");
-    print(format, "DuckDB", theirs, theirs);
-    try (Jedis client = connect()) {
-      Load command =
-          size -> {
-            for (long sent = 0; sent < size; sent += partRows) {
-              send(file(partRows, format));
-            }
-          };
-      print(format, "TABLE.LOAD", measure(() -> client.del("t"), command), theirs);
-      check(client, expected);
-      Load tool =
-          size -> {
-            if (start("table", "load", "-p", "" + port, "" + file(size, format), "t").waitFor()
-                != 0) {
-              throw new IllegalStateException(Files.readString(folder.resolve("table.log")));
-            }
-          };
-      print(format, "hydrion table load", measure(() -> client.del("t"), tool), theirs);
-      check(client, expected);
-      client.del("t");
-    }
+    return String.join(",", values);
   }
 
   /** Runs TABLE.LOAD without reading the file into memory, which Jedis would need. */
@@ -240,15 +252,26 @@ public final class LoadBenchmark {
     }
   }
 
-  private static void check(Jedis client, List<String> expected) {
-    byte[] csv =
-        (byte[])
-            client.sendCommand(
-                () -> Bytes.of("TABLE.SQL"), "1", "t", CHECK, "FORMAT", "CSV", "TIMEOUT", "600000");
-    String actual = Bytes.string(csv).lines().toList().getLast();
-    if (!actual.equals(String.join(",", expected))) {
-      throw new IllegalStateException(actual + " instead of " + expected);
+  /** Compares the table with DuckDB's, unless the expected answer is empty. */
+  private static void checkAndDelete(Jedis client, String expected) {
+    if (!expected.isEmpty()) {
+      byte[] csv =
+          (byte[])
+              client.sendCommand(
+                  () -> Bytes.of("TABLE.SQL"),
+                  "1",
+                  "t",
+                  CHECK,
+                  "FORMAT",
+                  "CSV",
+                  "TIMEOUT",
+                  "600000");
+      String actual = Bytes.string(csv).lines().toList().getLast();
+      if (!actual.equals(expected)) {
+        throw new IllegalStateException(actual + " instead of " + expected);
+      }
     }
+    client.del("t");
   }
 
   private Jedis connect() throws IOException, InterruptedException {
@@ -266,40 +289,41 @@ public final class LoadBenchmark {
     throw new IllegalStateException(Files.readString(folder.resolve("server.log")));
   }
 
-  /** Runs a load once to warm up, and then for each round. */
-  private Cost measure(Clear clear, Load load) throws Exception {
-    List<Cost> costs = new ArrayList<>();
-    try (Jedis other = connect()) {
-      for (int round = -1; round < rounds; round++) {
-        clear.run();
-        AtomicLong pingNanosMax = new AtomicLong();
-        double cpu = cpuSeconds();
-        long start = System.nanoTime();
-        ScheduledExecutorService pings = Executors.newSingleThreadScheduledExecutor();
-        try (pings) {
-          Runnable ping =
-              () -> {
-                long sent = System.nanoTime();
-                other.ping();
-                pingNanosMax.accumulateAndGet(System.nanoTime() - sent, Math::max);
-              };
-          var unused = pings.scheduleWithFixedDelay(ping, 0, 10, TimeUnit.MILLISECONDS);
-          load.run(round < 0 ? partRows : rows);
-        }
-        costs.add(
-            new Cost(
-                (System.nanoTime() - start) / 1e9, cpuSeconds() - cpu, pingNanosMax.get() / 1e6));
-      }
+  private Cost measure(Load load, long size, Jedis other) throws Exception {
+    awaitIdle();
+    AtomicLong pingNanosMax = new AtomicLong();
+    double cpu = cpuSeconds();
+    long start = System.nanoTime();
+    ScheduledExecutorService pings = Executors.newSingleThreadScheduledExecutor();
+    try (pings) {
+      Runnable ping =
+          () -> {
+            long sent = System.nanoTime();
+            other.ping();
+            pingNanosMax.accumulateAndGet(System.nanoTime() - sent, Math::max);
+          };
+      var unused = pings.scheduleWithFixedDelay(ping, 0, 10, TimeUnit.MILLISECONDS);
+      load.run(size);
     }
-    costs.removeFirst();
     return new Cost(
-        median(costs, Cost::seconds),
-        median(costs, Cost::cpuSeconds),
-        median(costs, Cost::pingMillis));
+        (System.nanoTime() - start) / 1e9, cpuSeconds() - cpu, pingNanosMax.get() / 1e6);
   }
 
+  /** Waits while the server warms itself up after its start, or collects the last table. */
+  private void awaitIdle() throws IOException, InterruptedException {
+    for (int waits = IDLE_WAITS_MAX; waits > 0; waits--) {
+      double before = cpuSeconds();
+      Thread.sleep(IDLE_MILLIS);
+      if (cpuSeconds() - before < IDLE_MILLIS / 1e4) {
+        return;
+      }
+    }
+    throw new IllegalStateException("the server stays busy");
+  }
+
+  /** Leaves out the first round, which warms up. */
   private static double median(List<Cost> costs, ToDoubleFunction<Cost> figure) {
-    return costs.stream().mapToDouble(figure).sorted().toArray()[costs.size() / 2];
+    return costs.stream().skip(1).mapToDouble(figure).sorted().toArray()[(costs.size() - 1) / 2];
   }
 
   /** Returns the CPU time of this process, the tools that it has run, and the server. */
@@ -313,15 +337,18 @@ public final class LoadBenchmark {
     return ticks / 100.0;
   }
 
-  private static void print(String format, String by, Cost cost, Cost theirs) {
+  private static void print(String format, String by, List<Cost> costs, List<Cost> theirs) {
     System.out.printf(
         Locale.ROOT,
         "| %s | %s | %.2f | %.2f | %.2f | %.0f |%n",
         format,
         by,
-        cost.seconds,
-        cost.seconds / theirs.seconds,
-        cost.cpuSeconds,
-        cost.pingMillis);
+        median(costs, Cost::seconds),
+        median(costs, Cost::seconds) / median(theirs, Cost::seconds),
+        median(costs, Cost::cpuSeconds),
+        median(costs, Cost::pingMillis));
+    System.err.println(
+        "seconds of the warm-up and the rounds: "
+            + costs.stream().map(cost -> (float) cost.seconds).toList());
   }
 }
