@@ -47,7 +47,13 @@ final class LongTable {
   private long high = Long.MIN_VALUE;
 
   private boolean isDirect = true;
-  private int[][] pages = {};
+
+  /** The pages, after an empty one that stands for all those without a key. */
+  private int[] entries = EMPTY_PAGE;
+
+  /** Where each page of the keys' range starts in {@link #entries}. */
+  private int[] pages = {};
+
   private long firstPage;
   private int pageCount;
 
@@ -87,34 +93,47 @@ final class LongTable {
 
   /** Returns false at the first key that would make the pages too sparse. */
   private boolean addDirect(long[] keys, int n, int[] numbers) {
+    return findDirect(keys, n, numbers) || addMissing(keys, n, numbers);
+  }
+
+  private boolean addMissing(long[] keys, int n, int[] numbers) {
     for (int i = 0; i < n; i++) {
-      long key = keys[i];
-      int[] page = pageOf(key);
-      int at = (int) key & (PAGE - 1);
-      if (page[at] == 0) {
-        include(key);
-        if (page == EMPTY_PAGE) {
+      if (numbers[i] >= 0) {
+        continue;
+      }
+      int at = indexOf(keys[i]);
+      if (entries[at] == 0) {
+        include(keys[i]);
+        if (at < PAGE) {
           if (!mayAddPage()) {
             return false;
           }
-          page = addPage(key);
+          at += addPage(keys[i]);
         }
-        page[at] = ++size;
+        entries[at] = ++size;
       }
-      numbers[i] = page[at] - 1;
+      numbers[i] = entries[at] - 1;
     }
     return true;
   }
 
-  private void findDirect(long[] keys, int n, int[] numbers) {
+  /** Returns whether all keys were found. */
+  private boolean findDirect(long[] keys, int n, int[] numbers) {
     for (int i = 0; i < n; i++) {
-      numbers[i] = pageOf(keys[i])[(int) keys[i] & (PAGE - 1)] - 1;
+      numbers[i] = indexOf(keys[i]);
     }
+    // This loop is kept short, so that the CPU overlaps many of its cache misses.
+    int any = 0;
+    for (int i = 0; i < n; i++) {
+      numbers[i] = entries[numbers[i]] - 1;
+      any |= numbers[i];
+    }
+    return any >= 0;
   }
 
-  private int[] pageOf(long key) {
-    long at = (key >> PAGE_BITS) - firstPage;
-    return at >= 0 && at < pages.length ? pages[(int) at] : EMPTY_PAGE;
+  private int indexOf(long key) {
+    long page = (key >> PAGE_BITS) - firstPage;
+    return (page >= 0 && page < pages.length ? pages[(int) page] : 0) + ((int) key & (PAGE - 1));
   }
 
   private void include(long key) {
@@ -175,27 +194,35 @@ final class LongTable {
     return (high >> PAGE_BITS) - (low >> PAGE_BITS) + 1;
   }
 
-  private int[] addPage(long key) {
+  /** Adds the page of a key, and returns where it starts. */
+  private int addPage(long key) {
     long number = key >> PAGE_BITS;
     if (number < firstPage || number - firstPage >= pages.length) {
       widen();
     }
-    memory.reserve(4L * PAGE);
+    int start = (pageCount + 1) * PAGE;
+    if (start == entries.length) {
+      reservePages(2 * pageCount + 1);
+    }
     pageCount++;
-    int[] page = new int[PAGE];
-    pages[(int) (number - firstPage)] = page;
-    return page;
+    pages[(int) (number - firstPage)] = start;
+    return start;
+  }
+
+  private void reservePages(int count) {
+    int length = (count + 1) * PAGE;
+    memory.reserve(4L * (length - entries.length));
+    entries = Arrays.copyOf(entries, length);
   }
 
   /** Covers all keys, with spare room on both sides, so that sequential keys rarely need more. */
   private void widen() {
     int needed = (int) pagesInRange();
     long first = (low >> PAGE_BITS) - needed / 2;
-    memory.reserve(8L * (2L * needed - pages.length));
-    int[][] wider = new int[2 * needed][];
-    Arrays.fill(wider, EMPTY_PAGE);
+    memory.reserve(4L * (2L * needed - pages.length));
+    int[] wider = new int[2 * needed];
     for (int i = 0; i < pages.length; i++) {
-      if (pages[i] != EMPTY_PAGE) {
+      if (pages[i] != 0) {
         wider[(int) (firstPage + i - first)] = pages[i];
       }
     }
@@ -207,9 +234,9 @@ final class LongTable {
     isDirect = false;
     allocate(Math.clamp(4L * Integer.highestOneBit(size), FIRST_SLOTS, SLOTS_MAX));
     for (int i = 0; i < pages.length; i++) {
-      for (int at = 0; pages[i] != EMPTY_PAGE && at < PAGE; at++) {
-        if (pages[i][at] != 0) {
-          put(((firstPage + i) << PAGE_BITS) + at, pages[i][at]);
+      for (int at = 0; pages[i] != 0 && at < PAGE; at++) {
+        if (entries[pages[i] + at] != 0) {
+          put(((firstPage + i) << PAGE_BITS) + at, entries[pages[i] + at]);
         }
       }
     }
@@ -218,11 +245,12 @@ final class LongTable {
 
   private void indexAll() {
     isDirect = true;
+    reservePages((int) pagesInRange());
     for (int i = 0; i < slots.length; i += 2) {
       if (slots[i + 1] != 0) {
-        int[] page = pageOf(slots[i]);
-        page = page == EMPTY_PAGE ? addPage(slots[i]) : page;
-        page[(int) slots[i] & (PAGE - 1)] = (int) slots[i + 1];
+        int at = indexOf(slots[i]);
+        at += at < PAGE ? addPage(slots[i]) : 0;
+        entries[at] = (int) slots[i + 1];
       }
     }
     memory.release(8L * slots.length);
@@ -272,8 +300,9 @@ final class LongTable {
   }
 
   private void releasePages() {
-    memory.release(4L * PAGE * pageCount + 8L * pages.length);
-    pages = new int[0][];
+    memory.release(4L * (entries.length - PAGE) + 4L * pages.length);
+    entries = EMPTY_PAGE;
+    pages = new int[0];
     pageCount = 0;
   }
 
