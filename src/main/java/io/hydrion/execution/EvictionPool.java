@@ -16,24 +16,10 @@ import org.jspecify.annotations.Nullable;
 
 /** The best candidates for eviction that one worker has sampled. Belongs to that worker. */
 public final class EvictionPool {
-  /*
-   * Keys are sampled for a batch of evictions at once, from one partition. Their cache misses then
-   * overlap, and most of a batch's victims are in that partition, whose lock and counters move to
-   * the evicting core only once. The pool holds several batches, so that a partition with only hot
-   * keys loses none.
-   */
-  private static final int BATCH_MIN = 4;
-  private static final int BATCH_MAX = 8;
-  private static final int BATCHES = 4;
+  private static final int SIZE_MAX = 16;
 
-  /** The most candidates in a pool. */
-  public static final int SIZE_MAX = BATCHES * BATCH_MAX;
-
-  /**
-   * A batch is at most this fraction of an average partition. A small cache must be sampled often,
-   * since it may have fewer cold keys than a batch evicts.
-   */
-  private static final int KEYS_PER_VICTIM = 32;
+  /** Keys are sampled for this many evictions at once, so that their CPU cache misses overlap. */
+  public static final int EVICTIONS_PER_SAMPLE = 4;
 
   /** The keys of all partitions are recounted after this many random partition picks. */
   private static final int DRAWS_PER_COUNT = 64;
@@ -54,12 +40,12 @@ public final class EvictionPool {
   public final RandomGenerator random;
   private final Keyspace keyspace;
 
-  // The candidates, by ascending score. A place has the database in its upper half, and the slot.
-  private final long[] scores = new long[SIZE_MAX];
-  private final long[] elements = new long[SIZE_MAX];
-  private final long[] places = new long[SIZE_MAX];
+  /**
+   * The eviction candidates. The first {@link #size} are sorted by ascending score; the rest are
+   * spare objects for reuse.
+   */
+  private final Candidate[] candidates = new Candidate[SIZE_MAX];
 
-  private final Candidate polled = new Candidate();
   private int size;
 
   /** The non-empty partitions and their cumulative key counts, for weighted random selection. */
@@ -70,9 +56,7 @@ public final class EvictionPool {
   private @Nullable IntPredicate spared;
   private int drawsLeft;
   private int drawn;
-  private int batch = BATCH_MIN;
-  private long polls;
-  private long pollsAtDraw;
+  private int evictions;
 
   /** The shard whose lock kept the latest eviction from finding a key, or null. */
   public @Nullable Shard lockedShard;
@@ -80,6 +64,7 @@ public final class EvictionPool {
   public EvictionPool(Keyspace keyspace, long seed) {
     this.keyspace = keyspace;
     random = new SplittableRandom(seed);
+    Arrays.setAll(candidates, i -> new Candidate());
   }
 
   /** Restricts sampling to the databases that use the given eviction policy. */
@@ -120,7 +105,6 @@ public final class EvictionPool {
     long rank = 1 + random.nextLong(keysUpTo.topLong());
     int at = Arrays.binarySearch(keysUpTo.elements(), 0, keysUpTo.size(), rank);
     drawn = partitions.getInt(at < 0 ? -at - 1 : at);
-    pollsAtDraw = polls;
     return true;
   }
 
@@ -152,86 +136,60 @@ public final class EvictionPool {
         }
       }
     }
-    batch =
-        Math.clamp(sum / Math.max(1, partitions.size()) / KEYS_PER_VICTIM, BATCH_MIN, BATCH_MAX);
-    drawsLeft = (int) Math.min(DRAWS_PER_COUNT, sum / (BATCHES * batch));
-  }
-
-  /** For how many evictions one sample has to provide. */
-  public int batch() {
-    return batch;
+    drawsLeft = (int) Math.min(DRAWS_PER_COUNT, sum / SIZE_MAX);
   }
 
   /** Whether so few candidates are left that the best of them may be a poor choice. */
   public boolean isLow() {
-    return size < BATCHES * batch / 2;
+    return size < SIZE_MAX / 2;
   }
 
-  /** Whether the pool must be refilled by sampling before the next eviction. */
+  /** Whether the pool must be refilled by sampling before this eviction. */
   public boolean isSampleDue() {
-    return polls - pollsAtDraw >= batch || isLow();
+    return ++evictions % EVICTIONS_PER_SAMPLE == 0 || isLow();
   }
 
-  /** Adds a key of the drawn partition to the eviction candidates, if its score is high enough. */
+  /** Adds a sampled key to the eviction candidates, if its score is high enough. */
   public void offer(Entry key, long score) {
-    boolean isFull = size >= BATCHES * batch;
-    if ((isFull && score <= scores[0]) || (spared != null && spared.test(key.hash()))) {
+    if ((size == SIZE_MAX && score <= candidates[0].score)
+        || (spared != null && spared.test(key.hash()))) {
       return;
     }
-    long element = key.element();
-    long place = (long) drawnDatabase() << Integer.SIZE | key.slot();
     int at = 0;
-    while (at < size && scores[at] < score) {
+    while (at < size && candidates[at].score < score) {
       at++;
     }
-    for (int i = at; i < size; i++) {
-      if (elements[i] == element && places[i] == place && scores[i] == score) {
+    for (int i = at; i < size && candidates[i].score == score; i++) {
+      if (candidates[i].element == key.element() && candidates[i].database == drawnDatabase()) {
         return;
       }
     }
-    if (isFull) {
-      move(1, 0, --at);
+    // Fields are copied, since moving references would cost write barriers.
+    if (size == SIZE_MAX) {
+      at--;
+      for (int i = 0; i < at; i++) {
+        copy(candidates[i + 1], candidates[i]);
+      }
     } else {
-      move(at, at + 1, size++ - at);
+      for (int i = size++; i > at; i--) {
+        copy(candidates[i - 1], candidates[i]);
+      }
     }
-    scores[at] = score;
-    elements[at] = element;
-    places[at] = place;
+    candidates[at].database = drawnDatabase();
+    candidates[at].slot = key.slot();
+    candidates[at].element = key.element();
+    candidates[at].score = score;
   }
 
-  private void move(int from, int to, int count) {
-    System.arraycopy(scores, from, scores, to, count);
-    System.arraycopy(elements, from, elements, to, count);
-    System.arraycopy(places, from, places, to, count);
+  private static void copy(Candidate from, Candidate to) {
+    to.database = from.database;
+    to.slot = from.slot;
+    to.element = from.element;
+    to.score = from.score;
   }
 
-  /** Removes the best candidate, which is valid until the next poll; null when there is none. */
+  /** Removes the best candidate, which is valid until the next offer; null when there is none. */
   public @Nullable Candidate poll() {
-    if (size == 0) {
-      return null;
-    }
-    size--;
-    polls++;
-    polled.score = scores[size];
-    polled.element = elements[size];
-    polled.database = (int) (places[size] >>> Integer.SIZE);
-    polled.slot = (int) places[size];
-    return polled;
-  }
-
-  /** Like {@link #poll}, if no sample is due and the best candidate is in this partition. */
-  public @Nullable Candidate pollIn(Shard shard, int database) {
-    if (isSampleDue()) {
-      return null;
-    }
-    long place = places[size - 1];
-    return place >>> Integer.SIZE == database && keyspace.shardOfSlot((int) place) == shard
-        ? poll()
-        : null;
-  }
-
-  /** How many candidates have been polled so far. */
-  public long polls() {
-    return polls;
+    return size == 0 ? null : candidates[--size];
   }
 }

@@ -43,7 +43,9 @@ public final class Eviction {
    * Redis's approximation: sample a few keys, keep the best candidates of many samples in a small
    * pool sorted by score, and evict the best. Each worker has its own pool and locks one shard at a
    * time, so threads evict in parallel. A shard that another thread holds for long is passed over.
-   * Consecutive victims of one partition are evicted under one lock, and logged in one record.
+   *
+   * Evicting four keys from one shard in a row does not make writes scale better. At a core-to-core
+   * latency of 220 ns, the efficiency of a second thread stayed at 0.6.
    */
 
   /** The clock is read once per this many evictions. */
@@ -51,9 +53,9 @@ public final class Eviction {
 
   /**
    * After this many eviction attempts that found their shard locked, a thread that may block waits
-   * for the lock instead of trying another shard. A whole pool may be in that shard.
+   * for the lock instead of trying another shard.
    */
-  private static final int ATTEMPTS_WITHOUT_WAITING = EvictionPool.SIZE_MAX;
+  private static final int ATTEMPTS_WITHOUT_WAITING = 16;
 
   /**
    * Eviction gives up after this many attempts if it may not wait for locks or has to skip
@@ -63,9 +65,9 @@ public final class Eviction {
 
   /**
    * During this many attempts, eviction skips keys in slots that are being imported, because
-   * evicting them would make the migration fail. A whole pool may be outdated before they begin.
+   * evicting them would make the migration fail.
    */
-  private static final int SPARING_ATTEMPTS = EvictionPool.SIZE_MAX + 48;
+  private static final int SPARING_ATTEMPTS = 64;
 
   /**
    * How many partitions are sampled for one eviction while the pool of eviction candidates is
@@ -75,7 +77,7 @@ public final class Eviction {
 
   private static final long TENACITY_STEP_NANOS = 50_000;
 
-  // Special return values of evictSome, which otherwise returns the bytes freed.
+  // Special return values of evictOne, which otherwise returns the bytes freed.
   private static final long NOTHING_LEFT = -1;
   private static final long TRY_AGAIN = -2;
 
@@ -294,12 +296,8 @@ public final class Eviction {
 
   /** Evicts a key that has been looked up, between {@link CommandExecutor#begin} and its end. */
   public void evict(Database db, Entry key) {
-    delete(db, key);
-    evictedKeys.increment();
-  }
-
-  private static void delete(Database db, Entry key) {
     db.signals().evicted(key);
+    evictedKeys.increment(); // first, so that a client that misses the key finds it counted
     db.partition(key).delete(key);
   }
 
@@ -340,7 +338,7 @@ public final class Eviction {
       outer.effects().begin();
       long owed = bytes;
       for (long freed = 0; owed > 0 && freed >= 0 && flags.expiresKeys(); ) {
-        freed = evictSome(worker, policy, mayEvict, owed, outer);
+        freed = evictOne(worker, policy, mayEvict, outer);
         owed -= freed;
       }
       return owed < bytes;
@@ -385,27 +383,22 @@ public final class Eviction {
     BooleanSupplier goesOn = isNeeded == null ? mayEvict : isNeeded;
     if (policy == null || policy.scope() == Scope.NONE) {
       return false;
-    } else if ((isNeeded == null && bytes <= 0) || !goesOn.getAsBoolean()) {
+    } else if (!goesOn.getAsBoolean()) {
       return true;
     }
     worker.locks().release();
     worker.readClock();
     long began = context.clock().nanos();
     long owed = bytes;
-    long freed;
-    EvictionPool pool = worker.evictionPool();
-    long pollsAtCheck = pool.polls();
-    do {
-      freed = evictSome(worker, policy, goesOn, isNeeded == null ? owed : Long.MAX_VALUE, null);
+    long freed = 0;
+    for (int i = 1; freed >= 0 && (isNeeded != null || owed > 0) && goesOn.getAsBoolean(); i++) {
+      freed = evictOne(worker, policy, goesOn, null);
       owed -= freed;
-      if (pool.polls() - pollsAtCheck >= EVICTIONS_PER_CLOCK_CHECK && owed <= 0) {
-        pollsAtCheck = pool.polls();
-        if (isTimeUp(began)) {
-          shrinkSoon();
-          break;
-        }
+      if (i % EVICTIONS_PER_CLOCK_CHECK == 0 && owed <= 0 && isTimeUp(began)) {
+        shrinkSoon();
+        break;
       }
-    } while (freed >= 0 && (isNeeded != null || owed > 0) && goesOn.getAsBoolean());
+    }
     executor.settle(worker);
     context.telemetry().took("eviction-cycle", context.clock().nanos() - began);
     return freed != NOTHING_LEFT;
@@ -429,16 +422,9 @@ public final class Eviction {
         : (long) (10 * TENACITY_STEP_NANOS * Math.pow(1.15, tenacity - 10.0));
   }
 
-  /**
-   * Evicts keys of one partition while that is needed, until {@code bytes} have been freed. Returns
-   * their size, or NOTHING_LEFT.
-   */
-  private long evictSome(
-      Worker worker,
-      EvictionPolicy policy,
-      BooleanSupplier isNeeded,
-      long bytes,
-      @Nullable Worker outer) {
+  /** Evicts a key, unless that has become unnecessary; returns its size, or NOTHING_LEFT. */
+  private long evictOne(
+      Worker worker, EvictionPolicy policy, BooleanSupplier isNeeded, @Nullable Worker outer) {
     EvictionPool pool = worker.evictionPool();
     pool.select(policy);
     pool.lockedShard = null;
@@ -461,9 +447,9 @@ public final class Eviction {
       }
       Candidate best = pool.poll();
       long freed =
-          best != null && begin(worker, keyspace.shardOfSlot(best.slot), waits)
-              ? remove(worker, best, policy, spares, isNeeded, bytes, outer)
-              : TRY_AGAIN;
+          best == null || (spares && keyspace.isHidden(best.slot))
+              ? TRY_AGAIN
+              : remove(worker, best, policy, waits, isNeeded, outer);
       if (freed != TRY_AGAIN) {
         return freed;
       }
@@ -502,7 +488,7 @@ public final class Eviction {
         partition
             .scanner()
             .sample(
-                samples(policy) * pool.batch(),
+                samples(policy) * EvictionPool.EVICTIONS_PER_SAMPLE,
                 volatileOnly,
                 pool.entry,
                 key -> {
@@ -524,75 +510,52 @@ public final class Eviction {
     }
   }
 
-  /** Begins a change to a shard, unless its lock is not to be had. */
-  @CheckReturnValue
-  private boolean begin(Worker worker, Shard shard, boolean waits) {
-    if (!lock(worker, shard, waits)) {
-      return false;
-    }
-    executor.begin(worker, shard.index());
-    shard.unlock(); // executor.begin has acquired the reentrant lock a second time
-    return true;
-  }
-
-  /**
-   * Evicts a candidate and the following ones of its partition, as far as they are still eligible,
-   * and ends the change that {@link #begin} has begun. Returns the bytes freed, or TRY_AGAIN.
-   */
+  /** Evicts a candidate key if it is still eligible. Returns the bytes freed, or TRY_AGAIN. */
   private long remove(
       Worker worker,
-      Candidate first,
+      Candidate candidate,
       EvictionPolicy policy,
-      boolean spares,
+      boolean waits,
       BooleanSupplier isNeeded,
-      long bytes,
       @Nullable Worker outer) {
-    EvictionPool pool = worker.evictionPool();
-    Shard shard = keyspace.shardOfSlot(first.slot);
-    int database = first.database;
-    // If the outer command holds this shard, log the deletions in its journal record, so that they
-    // follow the command's earlier changes.
-    Worker logger =
-        outer != null && (outer.locks().held() >>> shard.index() & 1) != 0 ? outer : worker;
-    Database db = logger.request().db();
-    int selected = db.index();
-    int evicted = 0;
+    Shard shard = keyspace.shardOfSlot(candidate.slot);
+    if (!lock(worker, shard, waits)) {
+      return TRY_AGAIN;
+    }
+    executor.begin(worker, shard.index());
+    // Release the extra hold on the reentrant shard lock, which executor.begin has acquired a
+    // second time.
+    shard.unlock();
     try {
-      Partition partition = shard.partition(database);
-      if (partition == null || !pool.isSelected(database)) {
+      EvictionPool pool = worker.evictionPool();
+      Entry key = pool.entry;
+      Partition partition = shard.partition(candidate.database);
+      if (partition == null
+          || !pool.isSelected(candidate.database)
+          || !partition.scanner().findAgain(key, candidate.slot, candidate.element)
+          || !mayEvict(policy, key)
+          || pool.sampled.score(policy, partition, worker.nowMillis()) < candidate.score) {
         return TRY_AGAIN;
-      } else if (!isNeeded.getAsBoolean()) {
+      }
+      if (!isNeeded.getAsBoolean()) {
         return 0;
       }
-      db.select(database);
-      long before = shard.memory();
-      for (Candidate next = first; next != null; ) {
-        if (!(spares && keyspace.isHidden(next.slot)) && find(worker, next, partition, policy)) {
-          if (keyspace.isHidden(next.slot)) {
-            keyspace.markIncomplete(next.slot);
-          }
-          delete(db, pool.entry);
-          evicted++;
-        }
-        boolean goesOn = before - shard.memory() < bytes && isNeeded.getAsBoolean();
-        next = goesOn ? pool.pollIn(shard, database) : null;
+      if (keyspace.isHidden(candidate.slot)) {
+        keyspace.markIncomplete(candidate.slot);
       }
-      return evicted == 0 ? TRY_AGAIN : Math.max(0, before - shard.memory());
-    } finally {
+      long before = shard.memory();
+      // If the outer command holds this shard, log the deletion in its journal record, so that it
+      // follows the command's earlier changes.
+      Worker logger =
+          outer != null && (outer.locks().held() >>> shard.index() & 1) != 0 ? outer : worker;
+      Database db = logger.request().db();
+      int selected = db.index();
+      db.select(candidate.database);
+      evict(db, key);
       db.select(selected);
-      // Count once, since an atomic addition waits for all earlier stores. Under the lock, so that
-      // a client that misses a key finds it counted.
-      evictedKeys.add(evicted);
+      return Math.max(0, before - shard.memory());
+    } finally {
       executor.end(worker);
     }
-  }
-
-  /** Points the pool's entry at a candidate. Returns false if that is no longer eligible. */
-  private static boolean find(
-      Worker worker, Candidate candidate, Partition partition, EvictionPolicy policy) {
-    EvictionPool pool = worker.evictionPool();
-    return partition.scanner().findAgain(pool.entry, candidate.slot, candidate.element)
-        && mayEvict(policy, pool.entry)
-        && pool.sampled.score(policy, partition, worker.nowMillis()) >= candidate.score;
   }
 }
