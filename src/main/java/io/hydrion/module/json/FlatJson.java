@@ -74,6 +74,15 @@ public final class FlatJson implements Json {
     return at;
   }
 
+  /** Counts the comma-separated members in a range of text. */
+  static int countMembers(byte[] text, int start, int limit) {
+    int count = 0;
+    for (int at = start; at < limit; count++) {
+      at = endOfMember(text, at, limit) + 1;
+    }
+    return count;
+  }
+
   @Override
   public JsonKind kind() {
     return switch (text[start]) {
@@ -103,10 +112,12 @@ public final class FlatJson implements Json {
   @Override
   public int size(Budget budget) {
     budget.spend(length());
-    boolean isString = text[start] == '"';
+    if (text[start] != '"') {
+      return countMembers(text, start + 1, end - 1);
+    }
     int size = 0;
     for (int at = start + 1; at < end - 1; size++) {
-      at = isString ? JsonStrings.endOfByte(text, at) : endOfMember(text, at, end - 1) + 1;
+      at = JsonStrings.endOfByte(text, at);
     }
     return size;
   }

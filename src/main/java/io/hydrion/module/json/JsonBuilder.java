@@ -11,6 +11,9 @@ import org.jspecify.annotations.Nullable;
  * their source.
  */
 public final class JsonBuilder {
+  /** The count of members that have not been counted. There is at least one. */
+  static final int UNCOUNTED = -1;
+
   private static final int INITIAL = 32;
 
   private final JsonKind kind;
@@ -21,6 +24,9 @@ public final class JsonBuilder {
   private byte[] text = Bytes.EMPTY;
   private int length;
   private int size;
+
+  /** Whether the buffer has members that {@link #size} lacks. Only a rope needs their number. */
+  private boolean hasUncounted;
 
   public JsonBuilder(JsonKind kind, Budget budget) {
     assert kind.isContainer() || kind == JsonKind.STRING;
@@ -71,16 +77,17 @@ public final class JsonBuilder {
 
   /**
    * Appends raw JSON text: comma-separated members, or part of a string. {@code count} is the
-   * number of members, or of unescaped string bytes.
+   * number of members, {@link #UNCOUNTED}, or the number of unescaped string bytes.
    */
   void addText(byte[] a, int from, int to, int count) {
-    if (count > 0) {
+    if (count != 0) {
       reserve(to - from + 1);
       if (kind.isContainer()) {
         text[length++] = ',';
       }
       put(a, from, to);
-      size += count;
+      size += Math.max(count, 0);
+      hasUncounted |= count == UNCOUNTED;
     }
   }
 
@@ -111,6 +118,10 @@ public final class JsonBuilder {
   }
 
   private void endLeaf(@Nullable LongJson tail) {
+    if (hasUncounted) {
+      hasUncounted = false;
+      size = FlatJson.countMembers(text, 1, length);
+    }
     if (size > 0) {
       budget.spend(length);
       budget.reserve((long) Rope.Leaf.OVERHEAD + length);

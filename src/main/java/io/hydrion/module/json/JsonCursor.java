@@ -115,8 +115,13 @@ public final class JsonCursor {
     advance(target, to);
   }
 
-  /** Copies all remaining members to a builder. */
+  /** Copies all remaining members to a builder. {@link #index} is undefined afterwards. */
   public void copyRest(JsonBuilder to) {
+    if (endIndex < 0 && at < end) {
+      budget.spend(end - at);
+      to.addText(text, at + 1, end, JsonBuilder.UNCOUNTED);
+      at = end;
+    }
     advance(Integer.MAX_VALUE, to);
   }
 

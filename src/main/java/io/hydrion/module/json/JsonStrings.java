@@ -47,6 +47,19 @@ public final class JsonStrings {
     return FlatJson.ascii('"' + content + '"');
   }
 
+  /** Whether a text is a JSON string of ASCII without escapes that needs no {@link Rope}. */
+  static boolean isShortAndPlain(byte[] a, int off, int len) {
+    if (len < 2 || len > Rope.LEAF_MAX || a[off] != '"') {
+      return false;
+    }
+    int last = off + len - 1;
+    int at = off + 1;
+    while (at < last && isPlain(a[at])) {
+      at++;
+    }
+    return at == last && a[last] == '"';
+  }
+
   private static boolean isPlain(int c) {
     return c >= ' ' && c < 0x80 && c != '"' && c != '\\';
   }

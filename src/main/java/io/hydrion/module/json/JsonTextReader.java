@@ -49,7 +49,8 @@ public final class JsonTextReader {
    * @throws JsonException if the text is not exactly one JSON value, or exceeds a limit
    */
   public static Json read(byte[] a, int off, int len, Budget budget) {
-    if (Bytes.isLong(a, off, len)) {
+    // Setting a parser up takes longer than the rest of a small update.
+    if (Bytes.isLong(a, off, len) || JsonStrings.isShortAndPlain(a, off, len)) {
       return new FlatJson(Bytes.copy(a, off, len));
     }
     try {
