@@ -1,8 +1,10 @@
 package io.hydrion.module.search.index;
 
+import io.hydrion.memory.Budget;
 import it.unimi.dsi.fastutil.doubles.DoubleArrays;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.function.IntPredicate;
 import java.util.stream.DoubleStream;
 import org.jspecify.annotations.Nullable;
@@ -103,6 +105,35 @@ public final class NumberColumn {
 
   public int documentAt(int rank) {
     return documents == null ? order[rank] : documents[order[rank]];
+  }
+
+  /**
+   * Returns the documents that have a value with a rank from {@code from} to before {@code to}.
+   *
+   * @param size the number of documents in the segment
+   */
+  public BitSet documentsAt(int from, int to, int size, Budget budget) {
+    long[] words = new long[Math.ceilDiv(size, Long.SIZE)];
+    boolean marksOthers = isDense() && to - from > size / 2;
+    if (marksOthers) {
+      mark(0, from, words, budget);
+      mark(to, size, words, budget);
+    } else {
+      mark(from, to, words, budget);
+    }
+    BitSet found = BitSet.valueOf(words);
+    if (marksOthers) {
+      found.flip(0, size);
+    }
+    return found;
+  }
+
+  private void mark(int from, int to, long[] words, Budget budget) {
+    budget.spend(Math.max(0, to - from) / 4);
+    for (int rank = from; rank < to; rank++) {
+      int document = documentAt(rank);
+      words[document >>> 6] |= 1L << document;
+    }
   }
 
   long bytes() {

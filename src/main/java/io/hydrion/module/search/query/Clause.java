@@ -1,6 +1,7 @@
 package io.hydrion.module.search.query;
 
 import io.hydrion.module.search.aggregate.SearchValue;
+import io.hydrion.module.search.index.NumberColumn;
 import io.hydrion.module.search.schema.IndexField;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.util.Bytes;
@@ -62,7 +63,17 @@ public sealed interface Clause {
   record Boost(Clause clause, double weight) implements Clause {}
 
   /** Matches documents whose numeric field lies between two bounds. */
-  record Range(IndexField field, Bound min, Bound max) implements Clause {}
+  record Range(IndexField field, Bound min, Bound max) implements Clause {
+    /** The rank of a column's first value that is not below this range. */
+    int firstRank(NumberColumn column) {
+      return min.isExcluded ? column.rankAfter(min.value) : column.rankOf(min.value);
+    }
+
+    /** The rank of a column's first value above this range. */
+    int endRank(NumberColumn column) {
+      return max.isExcluded ? column.rankOf(max.value) : column.rankAfter(max.value);
+    }
+  }
 
   /** The inclusive or exclusive lower or upper bound of a numeric range. */
   record Bound(double value, boolean isExcluded) {

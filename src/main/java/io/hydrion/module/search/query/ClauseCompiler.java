@@ -329,25 +329,14 @@ final class ClauseCompiler {
   }
 
   private ClauseMatcher range(Clause.Range range, NumberColumn column, int size) {
-    double min = range.min().value();
-    double max = range.max().value();
-    int from = range.min().isExcluded() ? column.rankAfter(min) : column.rankOf(min);
-    int to = range.max().isExcluded() ? column.rankOf(max) : column.rankAfter(max);
+    int from = range.firstRank(column);
+    int to = range.endRank(column);
+    budget.spend(40);
     if (column.isDense() && to - from > size / WIDE_RANGE) {
-      double least = column.valueAt(from);
-      double greatest = column.valueAt(to - 1);
-      return ClauseMatcher.scan(
-          size,
-          document -> column.first(document) >= least && column.first(document) <= greatest,
-          document -> 0,
-          budget);
+      return new WideRangeMatcher(column, from, to, budget);
     }
-    budget.spend(40 + Math.max(0, to - from) / 2);
-    BitSet found = newSet(size);
-    for (int rank = from; rank < to; rank++) {
-      found.set(column.documentAt(rank));
-    }
-    return ClauseMatcher.of(found, 0);
+    budget.reserve(64L + size / Byte.SIZE);
+    return ClauseMatcher.of(column.documentsAt(from, to, size, budget), 0);
   }
 
   private ClauseMatcher circle(Clause.Circle circle, NumberColumn column, int size) {

@@ -41,6 +41,21 @@ abstract class ClauseMatcher {
    */
   abstract int advance(int target);
 
+  /**
+   * Returns all documents at once, in a set that the caller may change. The cursor must be unused,
+   * and cannot be used afterwards.
+   *
+   * @param size the number of documents in the segment
+   */
+  BitSet toSet(int size, Budget budget) {
+    BitSet all = new BitSet(size);
+    while (seek(document + 1) != END) {
+      budget.spend(1);
+      all.set(document);
+    }
+    return all;
+  }
+
   /** Returns this clause's contribution to the current document's score. */
   double score() {
     return 0;
@@ -66,6 +81,11 @@ abstract class ClauseMatcher {
       int advance(int target) {
         int next = documents.nextSetBit(target);
         return next < 0 ? END : next;
+      }
+
+      @Override
+      BitSet toSet(int size, Budget budget) {
+        return documents;
       }
 
       @Override

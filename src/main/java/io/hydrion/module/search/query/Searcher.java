@@ -10,6 +10,7 @@ import io.hydrion.module.search.index.IndexSnapshot;
 import io.hydrion.module.search.index.SegmentView;
 import io.hydrion.module.search.schema.DocumentAnalysis;
 import io.hydrion.module.search.schema.IndexDefinition;
+import io.hydrion.module.search.schema.IndexField;
 import io.hydrion.module.vectorset.LabelFilter;
 import io.hydrion.module.vectorset.VectorIndex;
 import it.unimi.dsi.fastutil.longs.Long2LongOpenHashMap;
@@ -86,17 +87,48 @@ public final class Searcher {
 
   /** The documents of each segment that pass the query's filter. */
   List<BitSet> matchSets(Scope scope) {
-    boolean isAll = query.filter() == Clause.Constant.ALL && scope.equals(Scope.ALL);
     List<BitSet> sets = new ArrayList<>();
-    for (SegmentView view : snapshot.segments()) {
-      budget.reserve(view.size() / Byte.SIZE);
-      budget.spend(isAll && view.deletions() > 0 ? view.size() / 16 : 0);
-      sets.add(isAll ? view.liveDocuments() : new BitSet(view.size()));
-    }
-    for (Matches matches = new Matches(filter, scope); !isAll && matches.next(); ) {
-      sets.get(matches.segment).set(matches.document());
+    for (int segment = 0; segment < segments().size(); segment++) {
+      sets.add(matchSet(segment, scope));
     }
     return sets;
+  }
+
+  private BitSet matchSet(int segment, Scope scope) {
+    SegmentView view = segments().get(segment);
+    budget.reserve(view.size() / Byte.SIZE);
+    if (query.filter() == Clause.Constant.ALL && scope.equals(Scope.ALL)) {
+      budget.spend(view.deletions() > 0 ? view.size() / 16 : 0);
+      return view.liveDocuments();
+    }
+    long held = budget.bytes();
+    ClauseMatcher matcher = filter.open(segment);
+    BitSet found = matcher == null ? new BitSet(0) : matcher.toSet(view.size(), budget);
+    budget.release(budget.bytes() - held);
+    if (view.deletions() > 0 || !scope.equals(Scope.ALL)) {
+      for (int document = -1; (document = found.nextSetBit(document + 1)) >= 0; ) {
+        budget.spend(1);
+        if (!view.isLive(document) || !scope.includes(view.segment().documents(), document)) {
+          found.clear(document);
+        }
+      }
+    }
+    return found;
+  }
+
+  /** The ranges of a NUMERIC field that all matches must satisfy. */
+  List<Clause.Range> requiredRanges(IndexField field) {
+    List<Clause.Range> ranges = new ArrayList<>();
+    addRequiredRanges(query.filter(), field, ranges);
+    return ranges;
+  }
+
+  private static void addRequiredRanges(Clause clause, IndexField field, List<Clause.Range> to) {
+    if (clause instanceof Clause.Range range && range.field().number() == field.number()) {
+      to.add(range);
+    } else if (clause instanceof Clause.And and) {
+      and.clauses().forEach(each -> addRequiredRanges(each, field, to));
+    }
   }
 
   /** Returns a cursor over the given documents, specified as one bit set per segment. */

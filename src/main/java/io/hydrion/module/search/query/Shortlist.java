@@ -56,8 +56,9 @@ public final class Shortlist {
     column = field.column();
     sign = isDescending ? -1 : 1;
     rest = searcher.matchSets(scope);
+    List<Clause.Range> ranges = searcher.requiredRanges(field);
     for (int i = 0; i < views.size(); i++) {
-      best.add(candidates(views.get(i), rest.get(i), count));
+      best.add(candidates(views.get(i), rest.get(i), ranges, count));
     }
     cutoff = findCutoff(count);
     for (int i = 0; i < views.size(); i++) {
@@ -73,7 +74,8 @@ public final class Shortlist {
    * Returns a subset of a segment's matches that includes at least its top {@code count} and their
    * ties.
    */
-  private BitSet candidates(SegmentView view, BitSet matches, long count) {
+  private BitSet candidates(
+      SegmentView view, BitSet matches, List<Clause.Range> ranges, long count) {
     NumberColumn numbers = view.segment().numbers(column);
     if (numbers == null) {
       return new BitSet(0);
@@ -84,11 +86,19 @@ public final class Shortlist {
       found.or(matches);
       return found;
     }
+    int from = 0;
+    int to = numbers.size();
+    // A document with several numbers may be in a range by another one than it is sorted by.
+    for (int i = 0; numbers.isDense() && i < ranges.size(); i++) {
+      budget.spend(40);
+      from = Math.max(from, ranges.get(i).firstRank(numbers));
+      to = Math.min(to, ranges.get(i).endRank(numbers));
+    }
     long taken = 0;
     double last = 0;
-    for (int i = 0; i < numbers.size(); i++) {
+    for (int i = 0; i < to - from; i++) {
       budget.spend(1);
-      int rank = sign > 0 ? i : numbers.size() - 1 - i;
+      int rank = sign > 0 ? from + i : to - 1 - i;
       int document = numbers.documentAt(rank);
       double value = numbers.valueAt(rank);
       if (taken >= count && value != last) {

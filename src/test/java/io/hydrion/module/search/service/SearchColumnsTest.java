@@ -186,6 +186,28 @@ class SearchColumnsTest extends SearchServers {
             .toList());
   }
 
+  /** If each document has one number, a range on the sorted field bounds the walk of its column. */
+  @ParameterizedTest
+  @ValueSource(strings = {"%s", "[%s,%s]"})
+  void sortedRange_agreesWithRankingEveryMatch(String numbers) {
+    HydrionClient client = start("a").client();
+    check(client, "FT.CREATE i ON JSON SCHEMA $.n AS n NUMERIC $.r AS r NUMERIC", "OK");
+    for (int i = 0; i < 400; i++) {
+      String n = numbers.formatted(random.nextInt(60), random.nextInt(60));
+      String json = "{\"n\":" + n + ",\"r\":" + random.nextInt(60) + "}";
+      CommandTest.run(client, "JSON.SET", "k" + i, "$", json);
+    }
+    Supplier<String> range =
+        () -> any("@n", "@n", "@r") + any(">", ">=", "<", "<=") + random.nextInt(60);
+    for (int i = 0; i < 100; i++) {
+      String query = any("%s", "(%s)(%s)", "(%s)|(%s)").formatted(range.get(), range.get());
+      compareSearches(client, "FT.SEARCH i " + query + " DIALECT 2 ");
+      if (i >= 70) {
+        run(client, "DEL k" + random.nextInt(400));
+      }
+    }
+  }
+
   private String direction() {
     return any("ASC", "DESC");
   }
