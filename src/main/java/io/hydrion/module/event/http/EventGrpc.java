@@ -272,16 +272,16 @@ public final class EventGrpc implements Routes {
       throw new IllegalArgumentException("count: " + count);
     }
     EventSender sender = sender(call, which, false);
+    if (count > 0) {
+      sender.sendPage(which, count, true);
+      return;
+    }
     await(
         call,
         events.call(store -> RequiredReads.stream(store, which)),
         store -> {
-          if (count > 0) {
-            sender.sendPage(which, count);
-          } else {
-            call.sendHeaders();
-            sender.sendAll(store, new StoreReads.Start(which, 0), false);
-          }
+          call.sendHeaders();
+          sender.sendAll(store, new StoreReads.Start(which, 0), false);
         });
   }
 

@@ -424,7 +424,7 @@ public final class EventRoutes implements Routes {
           if (count == 0) {
             response.sendAll(store, new StoreReads.Start(which, 0), false);
           } else {
-            response.sendPage(which, count);
+            response.sendPage(which, count, false);
           }
         });
   }

@@ -85,11 +85,18 @@ abstract class EventSender implements Flow.Subscriber<List<Event>> {
     }
   }
 
-  /** Sends a single page of up to {@code count} events. */
-  void sendPage(Selection which, int count) {
+  /**
+   * Sends a single page of up to {@code count} events.
+   *
+   * @param requiresStream whether to check {@link RequiredReads#stream} first, on the same thread
+   */
+  void sendPage(Selection which, int count, boolean requiresStream) {
     events
         .call(
             store -> {
+              if (requiresStream) {
+                RequiredReads.stream(store, which);
+              }
               try (Held<List<Event>> page = reads(store).read(which, count)) {
                 onNext(page.value());
               }

@@ -135,7 +135,9 @@ final class EventFeed implements Flow.Subscription, Subscriptions.Listener {
   void start() {
     subscriptions.add(this, stream, "");
     subscriber.onSubscribe(this);
-    executor.execute(this::run);
+    if (calls.decrementAndGet() > 0) {
+      executor.execute(this::run);
+    }
   }
 
   @Override
@@ -167,7 +169,7 @@ final class EventFeed implements Flow.Subscription, Subscriptions.Listener {
   }
 
   private void call() {
-    if (calls.getAndIncrement() == 0) {
+    if (!isOver && calls.getAndIncrement() == 0) {
       executor.execute(this::run);
     }
   }
