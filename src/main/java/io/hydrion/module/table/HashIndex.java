@@ -8,6 +8,7 @@ import it.unimi.dsi.fastutil.longs.Long2LongMap;
 import it.unimi.dsi.fastutil.longs.Long2LongOpenHashMap;
 import java.util.Arrays;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.IntPredicate;
 import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
@@ -83,13 +84,16 @@ final class HashIndex {
   }
 
   /**
-   * Indexes a range of rows, given as a vector for each column, and assigns them consecutive
-   * numbers from {@code firstRow}.
+   * Indexes the rows from a position of the vectors on.
+   *
+   * @param values a vector for each column
+   * @param firstRow the number of the row at position 0
+   * @param isLive tests a position
    */
-  void add(Vector[] values, int from, int n, long firstRow) {
+  void add(Vector[] values, int from, long firstRow, IntPredicate isLive) {
     Long2LongMap ofLongStrings = new Long2LongOpenHashMap(0);
-    for (int i = from; i < from + n; i++) {
-      if (!hasNull(values, i)) {
+    for (int i = from; i < values[0].size(); i++) {
+      if (isLive.test(i) && !hasNull(values, i)) {
         long hash = hash(values, i, ofLongStrings);
         int at = (int) (hash >>> 58);
         Part part = parts[at];
@@ -97,7 +101,7 @@ final class HashIndex {
           part = new Part();
           parts[at] = part;
         }
-        part.add((int) hash, firstRow + i - from);
+        part.add((int) hash, firstRow + i);
       }
     }
   }

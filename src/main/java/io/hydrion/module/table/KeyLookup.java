@@ -6,6 +6,7 @@ import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.encoding.Longs;
 import io.hydrion.util.text.Printable;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -25,6 +26,7 @@ public final class KeyLookup {
   private final List<Column> columns;
   private final List<ColumnBuilder> stored = new ArrayList<>();
   private final Scratch scratch = new Scratch();
+  private @Nullable KeyLookup inOrigin;
 
   public KeyLookup(Table table, UniqueKey key) {
     this.table = table;
@@ -43,19 +45,44 @@ public final class KeyLookup {
    * @param values a vector for each column of the key
    */
   public long find(Vector[] values, int position) {
-    return table.find(key.columns(), values, position, row -> matches(row, values, position));
+    Table origin = table.origin();
+    // A row can take a key only once the previous one is deleted, so the newest row decides. That
+    // does not hold for a fork, which may have reused a key that a later version has freed.
+    long found =
+        table.findOwn(
+            key.columns(),
+            values,
+            position,
+            row -> origin == null ? hasKey(row, values, position) : matches(row, values, position));
+    if (found < 0 && origin != null) {
+      if (inOrigin == null) {
+        inOrigin = new KeyLookup(origin, key);
+      }
+      found = inOrigin.find(values, position);
+    }
+    return table.snapshot().has(found) ? found : -1;
   }
 
   private boolean matches(long row, Vector[] values, int position) {
-    boolean matches = table.snapshot().has(row);
-    for (int i = 0; matches && i < values.length; i++) {
+    return table.snapshot().has(row) && hasKey(row, values, position);
+  }
+
+  /** Whether a row, which may be deleted, is known to have a key. */
+  private boolean hasKey(long row, Vector[] values, int position) {
+    RowGroup group = table.groupOf(row);
+    if (group == null) {
+      return false;
+    }
+    for (int i = 0; i < values.length; i++) {
       ColumnBuilder value = stored.get(i);
       value.clear();
-      table.snapshot().copy(columns.get(i), row, scratch, value);
+      group.copy(columns.get(i), (int) (row - group.firstRow()), scratch, value);
       Vector one = value.view();
-      matches = !one.isNull(0) && one.compare(0, values[i], position) == 0;
+      if (one.isNull(0) || one.compare(0, values[i], position) != 0) {
+        return false;
+      }
     }
-    return matches;
+    return true;
   }
 
   /**
@@ -121,20 +148,21 @@ public final class KeyLookup {
 
   private void check(TableSnapshot rows, long firstRow, RowTest test) {
     for (RowGroup group : rows.groups()) {
+      Scratch batch = new Scratch(Budget.NONE, Longs.batchLength(group.size()));
       int skipped = Math.clamp(firstRow - group.firstRow(), 0, group.size());
       for (int from = skipped / Scratch.ROWS * Scratch.ROWS;
           from < group.size();
           from += Scratch.ROWS) {
-        Scratch.Mark mark = scratch.mark();
+        Scratch.Mark mark = batch.mark();
         int n = Math.min(Scratch.ROWS, group.size() - from);
-        Vector[] values = group.read(columns, from, n, scratch);
+        Vector[] values = group.read(columns, from, n, batch);
         for (int i = Math.max(0, skipped - from); i < n; i++) {
           if (!group.isDeleted(from + i)
               && test.isDuplicate(values, i, group.firstRow() + from + i)) {
             throw violation(values, i);
           }
         }
-        scratch.release(mark);
+        batch.release(mark);
       }
     }
   }

@@ -227,6 +227,9 @@ public record RowGroup(
     if (at >= 0 && !isRetyped(column)) {
       segments.get(at).copy(row, to);
       return;
+    } else if (column.equals(Column.ROW_NUMBER)) {
+      to.append(firstRow + row);
+      return;
     }
     Scratch.Mark mark = scratch.mark();
     int batch = row / Scratch.ROWS * Scratch.ROWS;

@@ -182,6 +182,12 @@ public record Schema(int version, int nextId, List<Column> columns, List<UniqueK
     return found;
   }
 
+  /** Whether a column belongs to a key. */
+  public boolean isInKey(String name) {
+    int id = column(name).id();
+    return keys.stream().anyMatch(key -> key.columns().contains(id));
+  }
+
   /** Whether there is a key, a default or a trimmed column. */
   public boolean hasConstraints() {
     return !keys.isEmpty()
@@ -235,8 +241,7 @@ public record Schema(int version, int nextId, List<Column> columns, List<UniqueK
     if (c.retyped().size() == RETYPED_MAX) {
       throw TableException.invalid("column '%s' has been retyped too often", name);
     }
-    if (!Casts.isLossless(c.type(), type)
-        && keys.stream().anyMatch(key -> key.columns().contains(c.id()))) {
+    if (!Casts.isLossless(c.type(), type) && isInKey(name)) {
       throw TableException.invalid(
           "column '%s' belongs to a key, so it can only get a wider type", name);
     }

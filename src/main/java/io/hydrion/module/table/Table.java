@@ -65,7 +65,10 @@ public final class Table {
   private final Schema schema;
   private final List<RowGroup> closed;
   private final Tail tail;
-  private final int tailSize;
+
+  /** The rows that the tail has in this version. The snapshot lacks them if all are deleted. */
+  private final RowGroup last;
+
   private final Set<Integer> indexed;
 
   /** The indexes of the keys and of the {@link #indexed} columns, by the ids of their columns. */
@@ -84,15 +87,14 @@ public final class Table {
     schema = from.schema;
     closed = List.copyOf(from.closed);
     tail = from.tail;
-    tailSize = tail.size();
+    last = tail.view(schema);
     indexed = from.indexed;
     indexes = Map.copyOf(from.indexes);
     origin = from.origin;
     isPinned = from.isPinned;
-    rows = from.tail.first + tailSize;
+    rows = last.endRow();
     loose = from.loose;
     List<RowGroup> groups = new ArrayList<>(closed);
-    RowGroup last = tail.view(schema);
     if (last.live() > 0) {
       groups.add(last);
     }
@@ -273,14 +275,22 @@ public final class Table {
     return snapshot.only(found);
   }
 
-  /** Calls {@link HashIndex#find} for the index on some columns. */
+  /** Calls {@link HashIndex#find} for the index on some columns, and then for the origin's. */
   long find(List<Integer> ids, Vector[] values, int position, LongPredicate isWanted) {
-    HashIndex index = Objects.requireNonNull(indexes.get(ids));
-    long row;
-    synchronized (index) {
-      row = index.find(values, position, isWanted);
-    }
+    long row = findOwn(ids, values, position, isWanted);
     return row >= 0 || origin == null ? row : origin.find(ids, values, position, isWanted);
+  }
+
+  long findOwn(List<Integer> ids, Vector[] values, int position, LongPredicate isWanted) {
+    HashIndex index = Objects.requireNonNull(indexes.get(ids));
+    synchronized (index) {
+      return index.find(values, position, isWanted);
+    }
+  }
+
+  /** Returns the group that holds a row's values, which may outlast the row's deletion, or null. */
+  @Nullable RowGroup groupOf(long row) {
+    return row >= last.firstRow() && row < rows ? last : snapshot.groupOf(row);
   }
 
   /** The memory of the rows and indexes, in bytes. */
@@ -374,7 +384,6 @@ public final class Table {
 
   /** Builds a version by applying changes to the previous one. Not thread-safe. */
   public static final class Successor {
-    private final Scratch scratch = new Scratch();
     private Schema schema;
     private final List<RowGroup> closed;
     private Tail tail;
@@ -416,12 +425,7 @@ public final class Table {
         tail = before.tail;
         return;
       }
-      List<RowGroup> groups = before.snapshot.groups();
-      boolean isOpen = groups.size() > closed.size();
-      tail =
-          isOpen
-              ? new Tail(schema, groups.getLast())
-              : new Tail(schema, before.tail.first + before.tailSize);
+      tail = before.last.live() > 0 ? new Tail(schema, before.last) : new Tail(schema, before.rows);
       // The entries of the other successor are only false positives. A fork is short-lived, and
       // keeps them.
       if (origin == null) {
@@ -469,25 +473,36 @@ public final class Table {
 
     private HashIndex index(List<Integer> ids) {
       HashIndex index = new HashIndex();
-      closed.forEach(group -> add(group, 0, ids, index));
-      add(tail.view(schema), 0, ids, index);
+      closed.forEach(group -> add(group, ids, index));
+      add(tail.view(schema), ids, index);
       return index;
     }
 
-    private void add(RowGroup group, int first, List<Integer> ids, HashIndex index) {
+    /** Indexes a group's live rows. In a loaded table, the others have the values of a live one. */
+    private void add(RowGroup group, List<Integer> ids, HashIndex index) {
       List<Column> columns = schema.columns(ids);
-      for (int from = first / Scratch.ROWS * Scratch.ROWS;
-          from < group.size();
-          from += Scratch.ROWS) {
+      Scratch scratch = new Scratch();
+      for (int from = 0; from < group.size(); from += Scratch.ROWS) {
         Scratch.Mark mark = scratch.mark();
         int n = Math.min(Scratch.ROWS, group.size() - from);
-        int skipped = Math.max(0, first - from);
-        reserve((long) INDEXED_ROW_BYTES * (n - skipped));
+        int start = from;
+        reserve((long) INDEXED_ROW_BYTES * n);
         Vector[] values = group.read(columns, from, n, scratch);
         synchronized (index) {
-          index.add(values, skipped, n - skipped, group.firstRow() + from + skipped);
+          index.add(values, 0, group.firstRow() + from, i -> !group.isDeleted(start + i));
         }
         scratch.release(mark);
+      }
+    }
+
+    /** Indexes the tail's rows from a position on. */
+    private void addTail(int from, List<Integer> ids, HashIndex index) {
+      List<Column> columns = schema.columns(ids);
+      Vector[] values = new Vector[columns.size()];
+      Arrays.setAll(values, i -> tail.columns.get(schema.columns().indexOf(columns.get(i))).view());
+      reserve((long) INDEXED_ROW_BYTES * (tail.size() - from));
+      synchronized (index) {
+        index.add(values, from, tail.first, i -> true);
       }
     }
 
@@ -521,10 +536,7 @@ public final class Table {
           batch.release(mark);
         }
       }
-      if (!indexes.isEmpty()) {
-        RowGroup view = tail.view(schema);
-        indexes.forEach((ids, index) -> add(view, before, ids, index));
-      }
+      indexes.forEach((ids, index) -> addTail(before, ids, index));
     }
 
     private static long plainBytes(Vector values) {
@@ -557,7 +569,7 @@ public final class Table {
       RowGroup group = rows.withFirstRow(tail.first);
       reserve(group.memoryBytes());
       closed.add(group);
-      indexes.forEach((ids, index) -> add(group, 0, ids, index));
+      indexes.forEach((ids, index) -> add(group, ids, index));
       tail = new Tail(schema, group.firstRow() + group.size());
     }
 

@@ -41,7 +41,7 @@ public record TableSnapshot(Schema schema, List<RowGroup> groups) {
     return -1;
   }
 
-  private @Nullable RowGroup groupOf(long row) {
+  @Nullable RowGroup groupOf(long row) {
     int at = find(groups, row);
     return at < 0 ? null : groups.get(at);
   }

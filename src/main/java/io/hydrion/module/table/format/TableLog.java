@@ -17,10 +17,12 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.encoding.ByteReader;
 import io.hydrion.module.table.encoding.ByteWriter;
+import io.hydrion.module.table.encoding.Longs;
 import io.hydrion.module.table.encoding.Segment;
 import io.hydrion.module.table.encoding.SegmentCodec;
 import io.hydrion.util.io.FormatVersion;
 import io.hydrion.util.io.NewerFormatException;
+import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -698,9 +700,8 @@ public final class TableLog {
   }
 
   private static void delete(Successor table, Segment gaps, Segment lengths) {
-    Scratch scratch = new Scratch();
-    long[] rows = new long[Scratch.ROWS];
-    int n = 0;
+    Scratch scratch = new Scratch(Budget.NONE, Longs.batchLength(gaps.size()));
+    LongArrayList rows = new LongArrayList();
     long at = 0;
     for (int from = 0; from < gaps.size(); from += Scratch.ROWS) {
       Scratch.Mark mark = scratch.mark();
@@ -713,15 +714,15 @@ public final class TableLog {
           throw TableException.format("the table is damaged: rows to delete are not there");
         }
         for (long end = at + length[i]; at < end; at++) {
-          if (n == rows.length) {
-            table.delete(rows, n);
-            n = 0;
+          if (rows.size() == Scratch.ROWS) {
+            table.delete(rows.elements(), rows.size());
+            rows.clear();
           }
-          rows[n++] = at;
+          rows.add(at);
         }
       }
       scratch.release(mark);
     }
-    table.delete(rows, n);
+    table.delete(rows.elements(), rows.size());
   }
 }

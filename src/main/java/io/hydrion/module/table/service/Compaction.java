@@ -60,13 +60,24 @@ record Compaction(TableService tables, int key, Query query) {
    */
   Optional<Built> remainder(TableValue table, TableUpdates.Change change) {
     Table old = table.version();
-    long left = old.snapshot().rows() - change.deleted().length;
-    long held = old.snapshot().groups().stream().mapToLong(RowGroup::size).sum();
-    boolean pays =
-        change.deleted().length > 0 && change.inserted().size() == 0 && left > 0 && 2 * left < held;
-    return pays && table.bytes() / held * left <= tables.availableBytes() / 3
+    long left = old.liveRows() - change.deleted().length;
+    return leavesFew(old, change)
+            && table.bytes() / heldRows(old) * left <= tables.availableBytes() / 3
         ? rewritten(old, old.snapshot().without(change.deleted()))
         : Optional.empty();
+  }
+
+  /** Whether a change is a deletion after which most of the stored rows are deleted ones. */
+  static boolean leavesFew(Table table, TableUpdates.Change change) {
+    long left = table.liveRows() - change.deleted().length;
+    return change.deleted().length > 0
+        && change.inserted().size() == 0
+        && left > 0
+        && 2 * left < heldRows(table);
+  }
+
+  private static long heldRows(Table table) {
+    return table.snapshot().groups().stream().mapToLong(RowGroup::size).sum();
   }
 
   private Optional<Built> rewritten(Table old, TableSnapshot rows) {

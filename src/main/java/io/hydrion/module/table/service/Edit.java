@@ -12,6 +12,7 @@ import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.sql.ExpressionParser;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -25,7 +26,8 @@ record Edit(@Nullable String condition, @Nullable Map<String, String> values)
     implements TableChanges.Change {
   @Override
   public Supplier<TableChanges.Computed> prepare(Request request, TableValue table, Query query) {
-    return () -> new TableChanges.Computed(table, of(table.version(), query));
+    Set<String> assigned = values == null ? Set.of() : values.keySet();
+    return () -> new TableChanges.Computed(table, of(table.version(), query), assigned);
   }
 
   TableUpdates.Change of(Table table, Query query) {

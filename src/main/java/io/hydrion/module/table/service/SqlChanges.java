@@ -1,6 +1,7 @@
 package io.hydrion.module.table.service;
 
 import io.hydrion.execution.Request;
+import io.hydrion.memory.BudgetException;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.cpu.TableUpdates;
@@ -20,9 +21,9 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs a TABLE.SQL statement that modifies the table at its first key. The changed rows are
- * computed without locks, from a snapshot of all tables involved, and are recomputed after a
- * conflicting write (decision 25).
+ * Runs a TABLE.SQL statement that modifies the table at its first key. Unless they are few, the
+ * changed rows are computed without locks, from a snapshot of all tables involved, and are
+ * recomputed after a conflicting write (decision 25).
  */
 final class SqlChanges {
   private static final int FIRST = 2;
@@ -68,7 +69,8 @@ final class SqlChanges {
           command.insert(request, insert, true);
         }
       }
-      case SqlChange.Update update ->
+      case SqlChange.Update update -> {
+        if (!command.tryUpdateInline(request, out, update)) {
           changes.change(
               request,
               command.workspace,
@@ -78,6 +80,8 @@ final class SqlChanges {
               },
               true,
               command.query);
+        }
+      }
     }
   }
 
@@ -155,6 +159,35 @@ final class SqlChanges {
     }
     workspace.apply(request, FIRST, table, change);
     out.integer(change.inserted());
+    return true;
+  }
+
+  /**
+   * Updates or deletes a few rows on the calling thread, under the table's lock, so that no other
+   * write can conflict. Returns false if the statement does not qualify, or a compaction is due.
+   */
+  private boolean tryUpdateInline(Request request, RespWriter out, SqlChange.Update update) {
+    if (request.byteCount() > SqlChange.SHORT_LENGTH_MAX || keys > 1) {
+      return false;
+    }
+    TableValue table = find(request);
+    if (workspace.isShared() && table.version().isLoose()) {
+      return false;
+    }
+    TableUpdates.Change rows;
+    Workspace.RowChange change;
+    try {
+      Query small = tables.smallQuery(TableChanges.MILLIS_MAX);
+      rows = snapshot(request, table, "", small).changedIfFew(update);
+      if (rows == null || (workspace.isShared() && Compaction.leavesFew(table.version(), rows))) {
+        return false;
+      }
+      change = Workspace.RowChange.ofUpdate(table, rows, update.columns());
+    } catch (NoMemoryException | BudgetException e) {
+      return false;
+    }
+    workspace.apply(request, FIRST, table, change);
+    out.integer(rows.deleted().length);
     return true;
   }
 

@@ -19,6 +19,7 @@ import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.module.table.plan.Field;
 import io.hydrion.module.table.plan.Plan;
+import io.hydrion.module.table.sql.Sql;
 import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.SqlChange;
 import io.hydrion.module.table.sql.text.SqlChange.Constant;
@@ -33,6 +34,7 @@ import java.util.StringJoiner;
 import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /** Computes the rows that a statement inserts and deletes. Used by one thread at a time. */
 final class SqlRows {
@@ -243,13 +245,28 @@ final class SqlRows {
   TableChanges.Computed changed(SqlChange.Update update, TableValue table) {
     TableUpdates.Change rows = changed(update);
     // A statement that reads live keys has taken a later version of the table.
-    return new TableChanges.Computed(Objects.requireNonNullElse(scope.latestTarget(), table), rows);
+    return new TableChanges.Computed(
+        Objects.requireNonNullElse(scope.latestTarget(), table), rows, update.columns());
+  }
+
+  /**
+   * Computes an UPDATE or DELETE if that takes only microseconds, because its plan is cached and
+   * reads few rows. Otherwise returns null.
+   */
+  TableUpdates.@Nullable Change changedIfFew(SqlChange.Update update) {
+    List<Plan.Scan> scans = with(numbered(tables.getFirst().table(), Expressions.TRUE));
+    Plan plan;
+    try {
+      plan = Sql.planIfShort(matches(update, "").text(), scans, parameters, query.now());
+    } catch (TableException e) {
+      throw e.withoutPosition();
+    }
+    Result rows = plan == null ? null : CpuEngine.executeFew(newRows(update, plan), query);
+    return rows == null ? null : toChange(rows);
   }
 
   private TableUpdates.Change changed(SqlChange.Update update) {
-    return changed(
-        update,
-        matches(update, "", List.of(numbered(tables.getFirst().table(), Expressions.TRUE))));
+    return changed(update, "", numbered(tables.getFirst().table(), Expressions.TRUE));
   }
 
   /** Computes ON CONFLICT DO UPDATE for pairs of rows that have the same number in two tables. */
@@ -260,10 +277,27 @@ final class SqlRows {
     String join =
         " JOIN \"%s\" AS excluded ON %s.\"%s\" = excluded.\"%3$s\""
             .formatted(right.name(), alias(update), NUMBERED);
-    return changed(update, matches(update, join, List.of(left, right)));
+    return changed(update, join, left, right);
   }
 
-  private TableUpdates.Change changed(SqlChange.Update update, Plan plan) {
+  /**
+   * @param join what follows the table in FROM
+   * @param numbered the tables of FROM
+   */
+  private TableUpdates.Change changed(SqlChange.Update update, String join, Plan.Scan... numbered) {
+    Plan plan = newRows(update, planGenerated(matches(update, join), with(numbered)));
+    // Run the query on the CPU, because the GPU engine cannot return the row number column.
+    return toChange(run(plan, all -> CpuEngine.execute(all, query)));
+  }
+
+  private List<Plan.Scan> with(Plan.Scan... more) {
+    List<Plan.Scan> scans = new ArrayList<>(tables);
+    Collections.addAll(scans, more);
+    return scans;
+  }
+
+  /** Turns the plan of {@link #matches} into one for the new rows, if any, and the old numbers. */
+  private Plan newRows(SqlChange.Update update, Plan plan) {
     Schema schema = tables.getFirst().schema();
     int width = schema.columns().size();
     List<Expression> values = new ArrayList<>();
@@ -283,25 +317,23 @@ final class SqlRows {
                 new Expression.Literal(type, schema.columns().get(column).defaultValue());
           });
     }
-    int[] columns = IntStream.range(0, values.size()).toArray();
     values.add(plan.column(width));
-    // Run the query on the CPU, because the GPU engine cannot return the row number column.
-    Result result = run(project(plan, values), all -> CpuEngine.execute(all, query));
-    Rows rows = new Rows(schema, query.budget());
-    add(result, columns, rows);
+    return project(plan, values);
+  }
+
+  private TableUpdates.Change toChange(Result result) {
+    Rows rows = new Rows(tables.getFirst().schema(), query.budget());
+    add(result, IntStream.range(0, result.fields().size() - 1).toArray(), rows);
     return new TableUpdates.Change(rowNumbers(result), rows);
   }
 
   /**
-   * Plans the query for the rows that an UPDATE or DELETE matches. It returns their columns, their
-   * row numbers, and the non-constant SET values.
+   * Returns the query for the rows that an UPDATE or DELETE matches. It selects their columns,
+   * their row numbers, and the non-constant SET values.
    *
    * @param join what follows the table in FROM
-   * @param numbered the tables of FROM
    */
-  private Plan matches(SqlChange.Update update, String join, List<Plan.Scan> numbered) {
-    List<Plan.Scan> scans = new ArrayList<>(tables);
-    scans.addAll(numbered);
+  private static Fragment matches(SqlChange.Update update, String join) {
     List<Fragment> fragments = new ArrayList<>();
     for (Operand value : update.values()) {
       if (value instanceof Fragment fragment) {
@@ -310,10 +342,8 @@ final class SqlRows {
     }
     String all = "SELECT " + alias(update) + ".*";
     Fragment select = selectList(fragments.isEmpty() ? all : all + ", ", fragments);
-    String text =
-        "%s FROM \"%s\" AS %s%s WHERE (%s)"
-            .formatted(select.text(), NUMBERED, alias(update), join, update.condition().text());
-    return planGenerated(new Fragment(text), scans);
+    String from = " FROM \"" + NUMBERED + "\" AS " + alias(update) + join;
+    return new Fragment(select.text() + from + " WHERE (" + update.condition().text() + ")");
   }
 
   private static String alias(SqlChange.Update update) {

@@ -21,6 +21,7 @@ import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.store.Entry;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -158,8 +159,8 @@ final class TableChanges {
     Supplier<Computed> prepare(Request request, TableValue table, Query query);
   }
 
-  /** The changed rows, and the version of the table that they refer to. */
-  record Computed(TableValue base, TableUpdates.Change rows) {}
+  /** The changed rows, the version of the table that they refer to, and the assigned columns. */
+  record Computed(TableValue base, TableUpdates.Change rows, Collection<String> assigned) {}
 
   /**
    * A computed row change: its change record, and optionally a compacted table to store instead of
@@ -220,7 +221,7 @@ final class TableChanges {
           return new Changed(
               computed.base,
               computed.rows.deleted(),
-              Workspace.RowChange.of(computed.base, computed.rows, true),
+              Workspace.RowChange.ofUpdate(computed.base, computed.rows, computed.assigned),
               workspace.isShared()
                   ? compaction.remainder(computed.base, computed.rows)
                   : Optional.empty());

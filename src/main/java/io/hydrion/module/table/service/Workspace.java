@@ -9,6 +9,7 @@ import io.hydrion.module.table.format.TableLog.Part;
 import io.hydrion.module.table.service.TableChanges.Built;
 import io.hydrion.module.table.sql.text.SqlChange.IfExists;
 import io.hydrion.protocol.RespWriter;
+import java.util.Collection;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -49,6 +50,16 @@ sealed interface Workspace permits StoredTables, PrivateTables {
           table.decode(TableLog.change(rows.deleted(), rows.inserted())),
           rows.inserted().size(),
           hasRead);
+    }
+
+    /** Returns the change of an UPDATE or DELETE, which has assigned some columns. */
+    static RowChange ofUpdate(
+        TableValue table, TableUpdates.Change rows, Collection<String> assigned) {
+      RowChange change = of(table, rows, true);
+      // Rows that keep their keys cannot collide.
+      return assigned.stream().anyMatch(table.schema()::isInKey)
+          ? change
+          : new RowChange(change.part, change.inserted, true, any -> {});
     }
 
     boolean isEmpty() {

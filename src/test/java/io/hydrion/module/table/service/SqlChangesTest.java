@@ -307,6 +307,42 @@ class SqlChangesTest extends StoreServers {
   }
 
   @Test
+  void repeatedUpdate_keepsConstraints_andFollowsTheSchema() {
+    sql("k", "CREATE TABLE k (id INT PRIMARY KEY, n INT NOT NULL)");
+    sql("k", "INSERT INTO k VALUES (1, 10), (2, 20), (4, 40)");
+    String move = "UPDATE k SET ID = id + 1 WHERE id = ";
+    assertThat(sql("k", move + 4)).isEqualTo("1");
+    assertThat(sql("k", move + 1)).contains("23505");
+    assertThat(sql("k", move + 2)).isEqualTo("1");
+    String halve = "UPDATE k SET n = NULLIF(n / 2, 10) WHERE id = ";
+    assertThat(sql("k", halve + 1)).isEqualTo("1");
+    assertThat(sql("k", halve + 2)).isEqualTo("0");
+    assertThat(sql("k", halve + 3)).contains("can't be NULL");
+    check(client, "TABLE.ALTER k RETYPE n F64", "OK");
+    assertThat(sql("k", halve + 1)).isEqualTo("1");
+    assertThat(sql("k", "SELECT id FROM k WHERE n = 2.5")).isEqualTo("[[1]]");
+    check(client, "TABLE.ALTER k RENAME n m", "OK");
+    assertThat(sql("k", halve + 1)).contains("not found");
+  }
+
+  @Test
+  void key_isFoundAmongItsDeletedVersions_alsoAfterAReload() {
+    sql("k", "CREATE TABLE k (id INT PRIMARY KEY, n INT)");
+    sql("k", "INSERT INTO k VALUES (1, 0), (2, 0), (3, 0), (4, 0), (5, 0), (6, 0), (7, 0)");
+    for (int round = 0; round < 3; round++) {
+      assertThat(sql("k", "INSERT INTO k VALUES (8, ?)", "" + round)).isEqualTo("1");
+      assertThat(sql("k", "INSERT INTO k VALUES (8, 9)")).contains("23505");
+      assertThat(sql("k", "SELECT n FROM k WHERE id = 8")).isEqualTo("[[" + round + "]]");
+      assertThat(sql("k", "DELETE FROM k WHERE id = 8")).isEqualTo("1");
+      assertThat(sql("k", "DELETE FROM k WHERE id = 8")).isEqualTo("0");
+      // A snapshot gives deleted rows the values of the first live one.
+      check(client, "DEBUG RELOAD", "OK");
+      assertThat(sql("k", "SELECT n FROM k WHERE id = 1")).isEqualTo("[[0]]");
+      assertThat(sql("k", "INSERT INTO k VALUES (1, 9)")).contains("23505");
+    }
+  }
+
+  @Test
   void fullMemory_allowsOnlyWhatFreesSome() {
     check(client, "CONFIG SET maxmemory 1", "OK");
     assertThat(sql("t", "INSERT INTO t VALUES (3, 'c')")).isEqualTo(OOM);

@@ -92,6 +92,8 @@ class LookUpTest {
               + " BY i) FROM t WHERE %s",
           "SELECT i FROM t WHERE %s + INTERVAL 1 DAY",
           "SELECT i FROM t WHERE %s LIMIT",
+          "SELECT t.*, (l + 1) FROM t WHERE (%s)",
+          "SELECT i FROM t WHERE (%s) IS NULL",
           "SELECT i FROM t WHERE %s OR i = 1");
 
   private final long seed = TestSeed.get();
@@ -107,6 +109,7 @@ class LookUpTest {
           """
           l = 1                                | l = -20
           t.i IN (1, 2) AND s IS NOT NULL      | t.i IN (3, 3000000000) AND s IS NOT NULL
+          (l = 1 AND s = 'a')                  | (l = 2 AND s = 'b')
           s = 'a' AND b = TRUE                 | s = 'it''s' AND b = TRUE
           n BETWEEN 1 AND 2.5 AND d < 1        | n BETWEEN 0.01 AND 7 AND d < 0.5
           born = '2024-01-31' LIMIT 1          | born = DATE '2024-02-29' LIMIT 1

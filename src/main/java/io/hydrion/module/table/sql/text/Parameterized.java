@@ -1,7 +1,6 @@
 package io.hydrion.module.table.sql.text;
 
 import io.hydrion.module.table.Column;
-import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.Numerics;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.plan.Plan.Scan;
@@ -57,7 +56,7 @@ public record Parameterized(String text, List<String> parameters) {
    * single-table lookup.
    */
   public static @Nullable Parameterized of(String text, List<Scan> tables) {
-    if (tables.size() != 1 || text.length() > LENGTH_MAX) {
+    if (tables.isEmpty() || text.length() > LENGTH_MAX) {
       return null;
     }
     List<Token> tokens = new ArrayList<>();
@@ -67,9 +66,7 @@ public record Parameterized(String text, List<String> parameters) {
       end = matcher.end();
       tokens.add(new Token(matcher.group(1), matcher.start(1), end));
     }
-    return text.substring(end).isBlank()
-        ? new Parser(text, tokens, tables.getFirst().schema()).statement()
-        : null;
+    return text.substring(end).isBlank() ? new Parser(text, tokens, tables).statement() : null;
   }
 
   private record Token(String text, int start, int end) {
@@ -97,16 +94,17 @@ public record Parameterized(String text, List<String> parameters) {
 
     private final String text;
     private final List<Token> tokens;
-    private final Schema schema;
+    private final List<Scan> tables;
     private final StringBuilder template = new StringBuilder();
     private final List<String> values = new ArrayList<>();
+    private List<Column> columns = List.of();
     private int at;
     private int copied;
 
-    Parser(String text, List<Token> tokens, Schema schema) {
+    Parser(String text, List<Token> tokens, List<Scan> tables) {
       this.text = text;
       this.tokens = tokens;
-      this.schema = schema;
+      this.tables = tables;
     }
 
     private Token peek() {
@@ -133,12 +131,15 @@ public record Parameterized(String text, List<String> parameters) {
       if (!accept("SELECT") || tokens.stream().filter(t -> t.is("SELECT")).count() > 1 || !from()) {
         return null;
       }
+      boolean isBracketed = accept("(");
       do {
         if (!condition()) {
           return null;
         }
       } while (accept("AND"));
-      return !values.isEmpty() && accept(";", "GROUP", "ORDER", "LIMIT", "OFFSET", "FETCH")
+      return !values.isEmpty()
+              && (!isBracketed || accept(")"))
+              && accept(";", "GROUP", "ORDER", "LIMIT", "OFFSET", "FETCH")
           ? new Parameterized(template.append(text, copied, text.length()).toString(), values)
           : null;
     }
@@ -150,13 +151,22 @@ public record Parameterized(String text, List<String> parameters) {
         Token token = next();
         depth += token.is("(") ? 1 : token.is(")") ? -1 : 0;
       }
-      if (!accept("FROM") || !next().isName()) {
+      if (!accept("FROM") || !table()) {
         return false;
       }
       if (accept("AS") || !peek().is("WHERE")) {
         return next().isName() && accept("WHERE");
       }
       return accept("WHERE");
+    }
+
+    private boolean table() {
+      String name = next().unquoted("\"");
+      List<Scan> named = tables.stream().filter(it -> it.name().equalsIgnoreCase(name)).toList();
+      if (named.size() == 1) {
+        columns = named.getFirst().schema().columns();
+      }
+      return named.size() == 1;
     }
 
     private boolean condition() {
@@ -189,7 +199,7 @@ public record Parameterized(String text, List<String> parameters) {
         return null;
       }
       String wanted = name.unquoted("\"");
-      for (Column column : schema.columns()) {
+      for (Column column : columns) {
         if (column.name().equalsIgnoreCase(wanted)) {
           return column.type();
         }
