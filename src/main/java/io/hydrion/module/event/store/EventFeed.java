@@ -134,6 +134,9 @@ final class EventFeed implements Flow.Subscription, Subscriptions.Listener {
   /** Passes the subscription to the subscriber and starts delivery. */
   void start() {
     subscriptions.add(this, stream, "");
+    if (subscriptions.isClosed()) {
+      close();
+    }
     subscriber.onSubscribe(this);
     if (calls.decrementAndGet() > 0) {
       executor.execute(this::run);

@@ -33,7 +33,7 @@ record EventStoreThreads(
         single("event-acknowledger"),
         single("event-syncer"),
         single("event-maintenance"),
-        Executors.newThreadPerTaskExecutor(Thread.ofVirtual().name("event-delivery").factory()));
+        task -> Thread.ofVirtual().name("event-delivery").start(task));
   }
 
   private static ExecutorService single(String name) {
@@ -79,15 +79,12 @@ record EventStoreThreads(
         });
   }
 
-  /** Waits for all started tasks to finish, except for blocked subscribers. */
+  /** Waits for all started tasks, except deliveries. Those go on, to end late subscriptions. */
   void stop() {
     for (Executor executor : new Executor[] {acknowledgements, syncs, maintenance}) {
       if (executor instanceof ExecutorService service) {
         service.close();
       }
-    }
-    if (deliveries instanceof ExecutorService service) {
-      service.shutdown();
     }
   }
 }

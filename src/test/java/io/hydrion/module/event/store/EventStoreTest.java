@@ -280,6 +280,22 @@ class EventStoreTest {
   }
 
   @Test
+  void subscriptions_thatStartAfterTheStoreWasClosed_end(@TempDir Path directory) throws Exception {
+    EventStore store = EventStore.open(directory);
+    store.close();
+    for (long demand = 0; demand <= 1; demand++) {
+      Listener live = new Listener(demand);
+      store.subscribe(Selection.all(0)).subscribe(live);
+      Listener finite = new Listener(demand);
+      store.publish(Selection.all(0)).subscribe(finite);
+      assertThat(live.ended.await(1, TimeUnit.MINUTES)).isTrue();
+      assertThat(live.isComplete).isTrue();
+      assertThat(finite.ended.await(1, TimeUnit.MINUTES)).isTrue();
+      assertThat(finite.error).hasMessage("the event store is closed");
+    }
+  }
+
+  @Test
   void subscribe_askingForNothing_isAnError() {
     Listener listener = new Listener(0);
     test.store.subscribe(Selection.all(0)).subscribe(listener);

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Flow;
 
 /**
@@ -161,6 +162,7 @@ final class TestStore {
   /** A subscriber that records the events, error and completion that it receives. */
   static final class Listener implements Flow.Subscriber<Event> {
     final List<String> events = new ArrayList<>();
+    final CountDownLatch ended = new CountDownLatch(1);
     Flow.Subscription subscription;
     Throwable error;
     boolean isComplete;
@@ -189,11 +191,13 @@ final class TestStore {
     @Override
     public void onError(Throwable thrown) {
       error = thrown;
+      ended.countDown();
     }
 
     @Override
     public void onComplete() {
       isComplete = true;
+      ended.countDown();
     }
   }
 }
