@@ -269,7 +269,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
           }
         }
         default -> {
-          List<ChangedKeys.Key> keys = writtenKeys.of(name, words, database);
+          List<ChangedKeys.Key> keys = writtenKeys.of(name, words, database, stores.values());
           write(keys.getFirst().bytes(), (Object[]) words);
           for (int i = 1; i < keys.size() && !isDropped(database); i++) {
             changed.add(keys.get(i));

@@ -4,6 +4,7 @@ import static java.util.stream.Collectors.toMap;
 
 import io.hydrion.cli.backup.ChangedKeys.Key;
 import io.hydrion.cluster.proxy.DatabaseArguments;
+import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.engine.Commands;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.protocol.spec.Arguments;
@@ -13,6 +14,7 @@ import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 
@@ -29,8 +31,9 @@ final class WrittenKeys {
    *
    * @param name the command's name in lower case
    * @param database the selected database
+   * @param stores the named stores, whose names may stand for their databases
    */
-  List<Key> of(String name, byte[][] words, int database) {
+  List<Key> of(String name, byte[][] words, int database, Collection<StoreDefinition> stores) {
     CommandSpec command = rows.get(name);
     if (command != null && command.hasSubcommands() && words.length > 1) {
       command = command.subcommands().get(Bytes.lower(Bytes.string(words[1])));
@@ -47,7 +50,7 @@ final class WrittenKeys {
             if (!flags.contains("RO")) {
               keys.add(new Key(database, new ByteKey(words[position])));
               if (named > 0) {
-                keys.add(new Key((int) call.longAt(named), new ByteKey(words[position])));
+                keys.add(new Key(databaseAt(call, named, stores), new ByteKey(words[position])));
               }
             }
           });
@@ -56,5 +59,17 @@ final class WrittenKeys {
       keys.add(new Key(database, new ByteKey(words[Math.min(1, words.length - 1)])));
     }
     return keys;
+  }
+
+  private static int databaseAt(Arguments call, int i, Collection<StoreDefinition> stores) {
+    if (call.isLong(i)) {
+      return (int) call.longAt(i);
+    }
+    String name = Bytes.string(call.bytes(i), call.offset(i), call.length(i));
+    return stores.stream()
+        .filter(store -> store.name().equals(name))
+        .findAny()
+        .orElse(StoreDefinition.DEFAULT)
+        .number();
   }
 }

@@ -503,9 +503,11 @@ class LiveImportTest extends Imports {
       client.set("k", "v");
       client.select(18);
       client.set("k", "v");
+      inStore(source, "late", "COPY k copied DB default");
       run(source.port(), "STORE.DROP gone");
       running.finish();
     }
+    assertThat(call(target, "GET copied")).isEqualTo("v");
     assertThat(call(target, "STORE.LIST")).isEqualTo("[default, 0, early, 16, late, 18]");
     assertThat(call(target, "STORE.INFO early")).contains("ttl, 100,", "keys, 2, expires, 1");
     assertThat(call(target, "STORE.INFO late")).contains("5242880", "ttl, 70,", "keys, 1,");

@@ -2,7 +2,10 @@ package io.hydrion.cli.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.config.value.StoreOptions;
 import io.hydrion.util.Bytes;
+import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -20,7 +23,9 @@ class WrittenKeysTest {
     "smove a b member, 0:a 0:b",
     "lmovem a b LEFT RIGHT, 0:a 0:b",
     "move a 3, 0:a 3:a",
+    "move a sessions, 0:a 16:a",
     "copy a b, 0:b",
+    "copy a b DB sessions, 0:b 16:b",
     "copy a b REPLACE DB 3, 0:b 3:b",
     "sort a BY store LIMIT 0 1 STORE b, 0:b",
     "georadius a 1 2 3 km STOREDIST b, 0:b",
@@ -31,7 +36,8 @@ class WrittenKeysTest {
   void keys_followFromTheRow(String command, String expected) {
     String[] words = command.split(" ");
     byte[][] bytes = Stream.of(words).map(Bytes::of).toArray(byte[][]::new);
-    assertThat(new WrittenKeys().of(words[0], bytes, 0))
+    StoreDefinition store = new StoreDefinition("sessions", 16, StoreOptions.PLAIN);
+    assertThat(new WrittenKeys().of(words[0], bytes, 0, List.of(store)))
         .map(key -> key.database() + ":" + Bytes.string(key.bytes()))
         .containsExactly(expected.split(" "));
   }
