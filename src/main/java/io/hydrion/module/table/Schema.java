@@ -9,6 +9,8 @@ import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -33,18 +35,18 @@ public record Schema(int version, int nextId, List<Column> columns, List<UniqueK
     columns = List.copyOf(columns);
     keys = List.copyOf(keys);
     checkKeys(columns, keys);
-    if (columns.isEmpty() || columns.size() > COLUMNS_MAX) {
+    // The scan of an UPDATE or DELETE has the row numbers after the table's own columns.
+    if (columns.isEmpty()
+        || columns.size() > COLUMNS_MAX + (columns.getLast().equals(Column.ROW_NUMBER) ? 1 : 0)) {
       throw TableException.invalid("a table has 1 to %d columns", COLUMNS_MAX);
     }
-    for (int i = 0; i < columns.size(); i++) {
-      String name = columns.get(i).name();
+    Set<String> names = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
+    for (Column column : columns) {
+      String name = column.name();
       if (name.isBlank() || name.length() > NAME_MAX) {
         throw TableException.invalid("a column's name has 1 to %d characters", NAME_MAX);
-      }
-      for (int j = 0; j < i; j++) {
-        if (columns.get(j).name().equalsIgnoreCase(name)) {
-          throw TableException.invalid("there are two columns '%s'", name);
-        }
+      } else if (!names.add(name)) {
+        throw TableException.invalid("there are two columns '%s'", name);
       }
     }
   }

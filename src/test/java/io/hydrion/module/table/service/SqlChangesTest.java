@@ -343,6 +343,22 @@ class SqlChangesTest extends StoreServers {
   }
 
   @Test
+  @Integration
+  void widestTable_canBeChanged() {
+    List<String> columns =
+        IntStream.range(0, Schema.COLUMNS_MAX).mapToObj(i -> "c" + i + " INT").toList();
+    assertThat(sql("w", "CREATE TABLE w (" + String.join(", ", columns) + ")")).isEqualTo("OK");
+    sql("w", "INSERT INTO w (c0, c1) VALUES (1, 10), (2, 20), (3, 30)");
+    assertThat(sql("w", "UPDATE w SET c1 = c1 + 1 WHERE c0 = 1")).isEqualTo("1");
+    assertThat(sql("w", "UPDATE w SET c1 = c1 + 1 WHERE c0 = 2")).isEqualTo("1");
+    assertThat(sql("w", "DELETE FROM w WHERE c0 = 3")).isEqualTo("1");
+    assertThat(sql("w", "SELECT c1 FROM w ORDER BY c0")).isEqualTo("[[11], [21]]");
+    assertThat(run(client, "TABLE.ALTER w ADD n I32 DEFAULT 7"))
+        .asString()
+        .contains("1024 columns");
+  }
+
+  @Test
   void fullMemory_allowsOnlyWhatFreesSome() {
     check(client, "CONFIG SET maxmemory 1", "OK");
     assertThat(sql("t", "INSERT INTO t VALUES (3, 'c')")).isEqualTo(OOM);
