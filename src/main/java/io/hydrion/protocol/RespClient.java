@@ -13,8 +13,7 @@ import java.util.function.Supplier;
 
 /**
  * A connection to another server: sends commands, and reads the lines and bytes of its replies. The
- * tools extend it with a decoder of whole replies, whose library an embedded server does not have.
- * It belongs to one thread, but any may close it.
+ * tools extend it with a decoder of whole replies. It belongs to one thread, but any may close it.
  */
 public class RespClient implements Closeable {
   /** An argument that is read while it is sent, and again if the command is redirected. */
@@ -48,15 +47,14 @@ public class RespClient implements Closeable {
   public void send(Object... words) throws IOException {
     commands.array(words.length);
     for (Object word : words) {
-      switch (word) {
-        case byte[] bytes -> argument(bytes, 0, bytes.length);
-        case ByteBuffer part ->
-            argument(part.array(), part.arrayOffset() + part.position(), part.remaining());
-        case Streamed large -> argument(large.bytes.get(), large.length);
-        default -> {
-          byte[] text = Bytes.of(word.toString());
-          argument(text, 0, text.length);
-        }
+      // A switch over types would generate a class, which costs a tool 30 ms of its start.
+      if (word instanceof ByteBuffer part) {
+        argument(part.array(), part.arrayOffset() + part.position(), part.remaining());
+      } else if (word instanceof Streamed large) {
+        argument(large.bytes.get(), large.length);
+      } else {
+        byte[] bytes = word instanceof byte[] array ? array : Bytes.of(word.toString());
+        argument(bytes, 0, bytes.length);
       }
     }
   }

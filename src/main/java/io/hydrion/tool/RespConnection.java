@@ -7,14 +7,8 @@ import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Network;
 import io.hydrion.util.io.OsErrors;
-import io.netty.buffer.Unpooled;
-import io.netty.channel.ChannelHandler;
-import io.netty.channel.embedded.EmbeddedChannel;
-import io.netty.handler.codec.DecoderException;
-import io.netty.handler.codec.redis.FixedRedisMessagePool;
-import io.netty.handler.codec.redis.RedisDecoder;
-import java.io.EOFException;
 import java.io.IOException;
+import java.io.InputStream;
 import java.net.ProtocolException;
 import java.net.SocketTimeoutException;
 import java.util.function.BooleanSupplier;
@@ -23,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A tool's {@link RespClient}, which also decodes whole replies, in RESP2. They have the types of
- * {@link ReplyAggregator}.
+ * {@link ReplyReader}.
  */
 public final class RespConnection extends RespClient {
   /** The timeout value that makes a connection wait for replies indefinitely. */
@@ -33,7 +27,6 @@ public final class RespConnection extends RespClient {
   private static final int CONNECT_MILLIS = 60_000;
 
   private static final int PIPELINE_MAX = 1000;
-  private static final int LINE_BYTES_MAX = 16 << 20;
 
   /**
    * If the server has replied within this time, {@link #isOpen} assumes that the connection is
@@ -42,9 +35,8 @@ public final class RespConnection extends RespClient {
   private static final long IDLE_NANOS = 10_000_000;
 
   private final int timeoutMillis;
-  private final EmbeddedChannel decoder =
-      new EmbeddedChannel(decoders(Runtime.getRuntime().maxMemory() / 4));
-  private final byte[] input = new byte[64 * 1024];
+  private final ReplyReader replies =
+      new ReplyReader(new Input(), Runtime.getRuntime().maxMemory() / 4);
   private long repliedNanos = System.nanoTime();
   private int unanswered;
 
@@ -85,15 +77,6 @@ public final class RespConnection extends RespClient {
       connection.close();
       throw e;
     }
-  }
-
-  /** The handlers that turn bytes into replies of at most this size. */
-  static ChannelHandler[] decoders(long replyBytesMax) {
-    int lineBytesMax = (int) Math.min(replyBytesMax, LINE_BYTES_MAX);
-    return new ChannelHandler[] {
-      new RedisDecoder(lineBytesMax, FixedRedisMessagePool.INSTANCE),
-      new ReplyAggregator(replyBytesMax)
-    };
   }
 
   /**
@@ -153,28 +136,14 @@ public final class RespConnection extends RespClient {
    */
   public Object receive() throws IOException {
     try {
-      while (decoder.inboundMessages().isEmpty()) {
-        decodeMore();
-      }
+      Object reply = replies.next();
+      repliedNanos = System.nanoTime();
+      return reply;
     } catch (IOException e) {
       close(); // otherwise a late reply could be taken for the next command's reply
       throw e instanceof SocketTimeoutException
           ? new IOException("no reply within " + timeoutMillis + " ms", e)
           : e;
-    }
-    repliedNanos = System.nanoTime();
-    return decoder.readInbound();
-  }
-
-  private void decodeMore() throws IOException {
-    int n = read(input, 0, input.length);
-    if (n < 0) {
-      throw new EOFException("the server has closed the connection");
-    }
-    try {
-      decoder.writeInbound(Unpooled.copiedBuffer(input, 0, n));
-    } catch (DecoderException e) {
-      throw new ProtocolException((e.getCause() == null ? e : e.getCause()).getMessage());
     }
   }
 
@@ -184,7 +153,7 @@ public final class RespConnection extends RespClient {
       if (System.nanoTime() - repliedNanos > IDLE_NANOS) {
         link.setReadTimeout(1);
         try {
-          decodeMore();
+          replies.awaitReply();
         } catch (SocketTimeoutException e) {
           // A read timeout means that the connection is idle and still open.
         }
@@ -193,6 +162,19 @@ public final class RespConnection extends RespClient {
       return true;
     } catch (IOException e) {
       return false;
+    }
+  }
+
+  private final class Input extends InputStream {
+    @Override
+    public int read() throws IOException {
+      byte[] one = new byte[1];
+      return read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
+    }
+
+    @Override
+    public int read(byte[] into, int off, int len) throws IOException {
+      return RespConnection.this.read(into, off, len);
     }
   }
 }
