@@ -2,8 +2,6 @@ package io.hydrion.cli;
 
 import io.hydrion.config.ConfigException;
 import io.hydrion.module.table.tool.FileLoad;
-import io.netty.util.internal.logging.InternalLoggerFactory;
-import io.netty.util.internal.logging.Slf4JLoggerFactory;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
@@ -26,7 +24,9 @@ public final class TableMain {
       Main.main(args);
     }
     System.out.flush();
-    Runtime.getRuntime().halt(status);
+    if (status != 0) {
+      System.exit(status);
+    }
   }
 
   /** Returns the exit status, or -1 if {@link Main} has to read the arguments or refuse them. */
@@ -44,7 +44,6 @@ public final class TableMain {
     Locale.setDefault(Locale.US);
     System.setProperty("slf4j.provider", "org.slf4j.helpers.NOP_FallbackServiceProvider");
     System.setProperty("slf4j.internal.verbosity", "WARN");
-    InternalLoggerFactory.setDefaultFactory(Slf4JLoggerFactory.INSTANCE);
     return load.run(System.out, System.err, System.in);
   }
 }
