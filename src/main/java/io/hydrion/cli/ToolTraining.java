@@ -1,7 +1,8 @@
 package io.hydrion.cli;
 
 import io.hydrion.protocol.Errors;
-import io.hydrion.util.Bytes;
+import io.hydrion.protocol.RespReader.ReplyError;
+import io.hydrion.protocol.RespWriter;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
@@ -12,7 +13,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.ToIntFunction;
-import java.util.stream.Collectors;
 
 /**
  * The training run for the startup cache of {@code hydrion table load}. The tool talks to a socket
@@ -29,7 +29,7 @@ final class ToolTraining {
   private static final List<Object> REPLIES =
       List.of(
           0,
-          "-" + Errors.NO_SUCH_KEY,
+          new ReplyError(Errors.NO_SUCH_KEY),
           "# Memory\nmaxmemory_effective:1000000000",
           List.of("proto-max-bulk-len", "10000000", "client-query-buffer-limit", "10000000"),
           List.of(1, "a note"),
@@ -52,7 +52,9 @@ final class ToolTraining {
 
   private static void reply(ServerSocket server) {
     try (Socket client = server.accept()) {
-      client.getOutputStream().write(Bytes.of(encodeAll(REPLIES)));
+      RespWriter out = new RespWriter();
+      REPLIES.forEach(reply -> write(reply, out));
+      client.getOutputStream().write(out.toBytes());
       client.setSoTimeout(TIMEOUT_MILLIS);
       client.getInputStream().transferTo(OutputStream.nullOutputStream());
     } catch (IOException e) {
@@ -60,16 +62,15 @@ final class ToolTraining {
     }
   }
 
-  private static String encodeAll(List<?> replies) {
-    return replies.stream().map(ToolTraining::encode).collect(Collectors.joining());
-  }
-
-  private static String encode(Object reply) {
-    return switch (reply) {
-      case List<?> items -> "*" + items.size() + "\r\n" + encodeAll(items);
-      case String error when error.startsWith("-") -> error + "\r\n";
-      case String bulk -> "$" + bulk.length() + "\r\n" + bulk + "\r\n";
-      default -> ":" + reply + "\r\n";
-    };
+  private static void write(Object reply, RespWriter out) {
+    switch (reply) {
+      case List<?> items -> {
+        out.array(items.size());
+        items.forEach(item -> write(item, out));
+      }
+      case ReplyError error -> out.error(error.message());
+      case Integer number -> out.integer(number);
+      default -> out.bulk(reply.toString());
+    }
   }
 }

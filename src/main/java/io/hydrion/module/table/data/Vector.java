@@ -55,13 +55,20 @@ public record Vector(
     long min = range.min();
     long span = range.max() - min;
     int count = min == Long.MIN_VALUE ? 0 : Math.min(longs.length, size);
-    // This is an unsigned comparison without a branch, which the JIT compiler vectorizes.
     long borrows = 0;
     for (int i = 0; i < count; i++) {
-      long offset = longs[i] - min;
-      borrows |= (~span & offset) | (~(span ^ offset) & (span - offset));
+      borrows |= borrows(longs[i], min, span);
     }
     return borrows >= 0;
+  }
+
+  /**
+   * Returns a negative number exactly if a value is outside of {@code low} to {@code low + span}.
+   * This is an unsigned comparison without a branch, which the JIT compiler vectorizes.
+   */
+  public static long borrows(long value, long low, long span) {
+    long offset = value - low;
+    return (~span & offset) | ((~span | offset) & (span - offset));
   }
 
   /** Compares a value with one in another vector of the same type. Neither value may be NULL. */

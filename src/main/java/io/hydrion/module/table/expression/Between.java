@@ -69,13 +69,9 @@ final class Between extends Evaluator {
     return Vector.ofLongs(Type.BOOL, batch.size(), to, values.nulls());
   }
 
-  /**
-   * A value is in the range unless the unsigned subtraction of its offset from the span borrows.
-   */
   private static void test(long[] values, int n, long low, long span, long[] to) {
     for (int i = 0; i < n; i++) {
-      long offset = values[i] - low;
-      to[i] = (((~span & offset) | ((~span | offset) & (span - offset))) >>> 63) ^ 1;
+      to[i] = (Vector.borrows(values[i], low, span) >>> 63) ^ 1;
     }
   }
 }
