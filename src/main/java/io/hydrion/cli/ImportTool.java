@@ -1,6 +1,7 @@
 package io.hydrion.cli;
 
 import io.hydrion.cli.backup.Deployment;
+import io.hydrion.cli.backup.ExitHook;
 import io.hydrion.cli.backup.LiveImport;
 import io.hydrion.cli.backup.Progress;
 import io.hydrion.cli.backup.SentinelOptions;
@@ -158,18 +159,11 @@ public final class ImportTool extends Tool {
   }
 
   private void run(LiveImport running) throws IOException {
-    Thread hook = new Thread(running::close);
-    Runtime.getRuntime().addShutdownHook(hook);
     Thread keyboard = Thread.ofPlatform().daemon().start(() -> awaitEnter(running));
-    try {
+    try (ExitHook unused = new ExitHook(running::close)) {
       running.run();
     } finally {
       keyboard.interrupt();
-      try {
-        Runtime.getRuntime().removeShutdownHook(hook);
-      } catch (IllegalStateException e) {
-        // The shutdown hook is already running and cannot be removed.
-      }
     }
   }
 

@@ -136,12 +136,15 @@ final class Destination {
 
   /**
    * Sends a key to the target. Fails if a client has created the same key there in the meantime.
+   *
+   * @param mayBeEvicted whether the transfer goes on after evictions. Then even a large key is one
+   *     command, because an eviction between its parts would leave only the later ones
    */
-  void add(CommandRouter router, RdbPayloads.Key key) throws IOException {
+  void add(CommandRouter router, RdbPayloads.Key key, boolean mayBeEvicted) throws IOException {
     keys.incrementAndGet();
     keysWithoutTtl.addAndGet(key.mayExpire() ? 0 : 1);
     requireSupported(key);
-    if (key.payload().size() > PAYLOAD_MAX && key.hasElements()) {
+    if (key.payload().size() > PAYLOAD_MAX && key.hasElements() && !mayBeEvicted) {
       addInParts(router, key);
       router.flush();
       router.restoreBlessing(key.database(), key);

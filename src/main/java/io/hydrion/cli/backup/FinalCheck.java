@@ -50,6 +50,11 @@ final class FinalCheck {
           "the indexes, dictionaries or views of the source have changed, which an import from a"
               + " cluster cannot follow");
     }
+    requireSameTarget(to);
+  }
+
+  /** Throws if a primary of the target has failed over or restarted. */
+  void requireSameTarget(CommandRouter to) throws IOException {
     destination.requireSamePrimaries(to);
     for (NodeClient node : to.primaries()) {
       String first = runIds.get(node.address);

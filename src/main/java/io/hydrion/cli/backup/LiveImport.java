@@ -74,6 +74,7 @@ public final class LiveImport implements Closeable {
 
   private volatile boolean isEndWanted;
   private volatile boolean isStopped;
+  private volatile @Nullable TargetStores stores;
 
   /** The process of {@link Options#command}, once it has been started. */
   private @Nullable Process command;
@@ -100,6 +101,7 @@ public final class LiveImport implements Closeable {
     ShardMap map = source.map().requireServed();
     checkSource(map);
     Destination destination = new Destination(target, progress);
+    stores = destination.stores;
     FinalCheck check;
     ImportedUsers users;
     boolean copiesGroups;
@@ -132,13 +134,10 @@ public final class LiveImport implements Closeable {
           pause.keep(this::startCommand);
         }
         isComplete = true;
-        conclude(complete, destination);
+        conclude(complete, destination, check);
       }
     } catch (IOException e) {
       if (!isComplete) {
-        pause.close();
-        stop();
-        destination.stores.abandon(target);
         progress.say("The target is not a complete copy. Empty it before the next attempt.");
       }
       throw e;
@@ -349,7 +348,8 @@ public final class LiveImport implements Closeable {
   }
 
   /** Does what is left once the clients may write to the target. */
-  private void conclude(Complete complete, Destination destination) throws IOException {
+  private void conclude(Complete complete, Destination destination, FinalCheck check)
+      throws IOException {
     int status = 0;
     if (command != null) {
       command.getOutputStream().close();
@@ -359,11 +359,14 @@ public final class LiveImport implements Closeable {
         pause.retire(complete.from, false);
       }
       status = command.onExit().join().exitValue();
+      complete.from.ping(); // a server may have closed an idle connection meanwhile
     }
     if (options.switches) {
       pause.retire(complete.from, command != null && status == 0);
       progress.say("The source stays paused until it restarts. Shut it down.");
     }
+    complete.to.ping();
+    check.requireSameTarget(complete.to);
     destination.persist(complete.to);
     long uncompared = sum(shards, ShardImport::uncompared);
     if (uncompared > 0) {
@@ -412,12 +415,19 @@ public final class LiveImport implements Closeable {
     }
   }
 
-  /** Stops the import. It resumes the source's writes, unless the clients may have switched. */
+  /**
+   * Stops the import, and gives the target its settings back. It resumes the source's writes,
+   * unless the clients may have switched.
+   */
   @Override
   public void close() {
     pause.close();
     synchronized (this) {
       stop();
+      TargetStores suspended = stores;
+      if (suspended != null) {
+        suspended.abandon(target);
+      }
       if (importing.isEmpty()) {
         return;
       }

@@ -159,7 +159,7 @@ public final class Restore {
               .collect(
                   toMap(StoreDefinition::name, StoreDefinition::number, (first, next) -> first)),
           databases);
-      try {
+      try (ExitHook unused = new ExitHook(() -> destination.stores.abandon(target))) {
         for (StoreDefinition store : stores) {
           destination.stores.add(router, store);
         }
@@ -192,7 +192,7 @@ public final class Restore {
     }
   }
 
-  private final class Sender implements RdbPayloads.Sink {
+  private final class Sender implements WholeSnapshotSink {
     private final Destination destination;
     private final CommandRouter router;
     private final boolean allowsEviction;
@@ -250,7 +250,7 @@ public final class Restore {
 
     @Override
     public void key(RdbPayloads.Key key) throws IOException {
-      destination.add(router, key);
+      destination.add(router, key, allowsEviction);
       uncheckedBytes += key.name().length + key.payload().size();
       if (uncheckedBytes > CHECK_BYTES) {
         checkEviction();

@@ -34,6 +34,7 @@ final class SettingsReport {
           "client-output-buffer-limit",
           "busy-reply-threshold",
           "acl-pubsub-default",
+          "hll-sparse-max-bytes",
           "stream-idmp-duration",
           "stream-idmp-maxsize",
           "search-default-dialect",
@@ -43,7 +44,8 @@ final class SettingsReport {
           "ts-duplicate-policy",
           "bf-error-rate",
           "bf-initial-size",
-          "cf-initial-size");
+          "cf-initial-size",
+          "cf-max-expansions");
 
   private SettingsReport() {}
 

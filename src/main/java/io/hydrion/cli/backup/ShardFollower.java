@@ -3,15 +3,12 @@ package io.hydrion.cli.backup;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.config.value.StoreDefinition;
-import io.hydrion.engine.Modules;
 import io.hydrion.module.search.service.IndexCommands;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.protocol.RespReader.ReplyError;
-import io.hydrion.store.TypeRegistry;
 import io.hydrion.store.catalog.CatalogEntry;
-import io.hydrion.store.object.ModuleInput;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.hydrion.util.time.Clock;
@@ -30,7 +27,7 @@ import java.util.concurrent.locks.ReadWriteLock;
  * Replays the snapshot and the writes of one source primary on the import's target. Belongs to one
  * thread; others may read its counts and close it.
  */
-final class ShardFollower implements RdbPayloads.Sink, Closeable {
+final class ShardFollower implements WholeSnapshotSink, Closeable {
   /** Large enough to catch up, although the events of each read wait for the target's disks. */
   private static final int READ_BYTES = 512 * 1024;
 
@@ -173,18 +170,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
   @Override
   public void key(RdbPayloads.Key key) throws IOException {
     if (!isDropped(key.database())) {
-      destination.add(router, key);
-    }
-  }
-
-  @Override
-  public void moduleType(String name, int version) throws IOException {
-    TypeRegistry types = Modules.types(Modules.ALL);
-    types.checkFormat(name, version);
-    if (types.objectType(name, version) == null) {
-      throw new TransferException(
-          "the source has a key of the module type '%s' version %s, which is not supported"
-              .formatted(name, version));
+      destination.add(router, key, /* mayBeEvicted= */ false);
     }
   }
 
@@ -197,13 +183,6 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
   public void catalogEntry(CatalogEntry entry) throws IOException {
     if (!isDropped(entry.database())) {
       destination.define(router, entry);
-    }
-  }
-
-  @Override
-  public void moduleAux(ModuleInput aux) throws IOException {
-    for (CatalogEntry entry : Modules.types(Modules.ALL).readAux(aux)) {
-      catalogEntry(entry);
     }
   }
 

@@ -132,8 +132,9 @@ final class ValueDigest implements ValueSink {
 
   @Override
   public void sortedSetMember(RdbString member, double score) {
-    // Some encodings turn a score of -0 into 0.
-    add('z', hash(member), Double.doubleToLongBits(score + 0.0));
+    // Servers round the distances of STOREDIST differently, and some encodings turn -0 into 0.
+    double compared = score == Math.rint(score) ? score + 0.0 : (float) score;
+    add('z', hash(member), Double.doubleToLongBits(compared));
   }
 
   @Override

@@ -351,6 +351,12 @@ class BackupTest extends Deployments {
     assertSucceeds(restore(target.port()));
     assertThat(call(target, "DEBUG DIGEST")).isEqualTo(call(source, "DEBUG DIGEST"));
     assertThat(call(target, "PEXPIRETIME list")).isEqualTo("4102444800000");
+
+    // An eviction between the parts would leave the end of the list.
+    call(target, "FLUSHALL");
+    call(target, "CONFIG SET maxmemory 6mb maxmemory-policy allkeys-lru");
+    assertFails(restore(target.port(), "--allow-eviction"), "OOM");
+    assertThat(call(target, "EXISTS list")).isEqualTo("0");
   }
 
   @Test

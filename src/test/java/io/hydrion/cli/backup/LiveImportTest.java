@@ -514,6 +514,20 @@ class LiveImportTest extends Imports {
     assertThat(call(target, "STORE.INFO default")).contains("ttl, 60,");
   }
 
+  /** At Ctrl-C, the process ends as soon as the import is closed. */
+  @Test
+  void close_givesTheTargetsStoresTheirOptionsBack() throws Exception {
+    Hydrion source = server();
+    call(source, "SET a 1");
+    Hydrion target = server();
+    call(target, "STORE.ALTER default TTL 60 MAXMEMORY 50mb");
+    Running running = follow(deployment(source.port()), target);
+    assertThat(call(target, "STORE.INFO default")).contains("ttl, 0,");
+    running.tool().close();
+    assertThat(call(target, "STORE.INFO default")).contains("52428800", "ttl, 60,");
+    running.assertFailsWith("");
+  }
+
   private int sentinel(String configuration) throws Exception {
     int port = TestPorts.free();
     Path folder = Files.createTempDirectory(directory, "sentinel");

@@ -4,7 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
 import io.hydrion.testing.Integration;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.FileDisk;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -44,6 +47,24 @@ class SearchTransferTest extends Imports {
     assertThat(search(target, "j x")).isEqualTo("[2, a, b]");
     assertThat(direct(target.port(), "FT.DICTDUMP i")).isEqualTo("[word]");
     assertThat(direct(target.port(), "TABLE.KEYS TABLE\"v\"")).isEqualTo("[t]");
+  }
+
+  @Test
+  void backupOfRedis_isRestoredWithItsIndexes() throws Exception {
+    Files.createDirectory(folder());
+    Path rdb = Path.of("src/test/resources/search/search-8.0.6.rdb");
+    Disk disk = new FileDisk();
+    Manifest.Part keys = Manifest.Part.of(disk, Files.copy(rdb, folder().resolve("rdb")), n -> {});
+    Manifest.Part users =
+        Manifest.Part.of(disk, Files.createFile(folder().resolve("acl")), n -> {});
+    List<Manifest.ShardFile> shards =
+        List.of(new Manifest.ShardFile(keys, List.of("0-16383"), 8, 0));
+    Files.write(
+        folder().resolve(Manifest.FILE), new Manifest(1, "", "", false, users, shards).json());
+    Hydrion target = server();
+    assertSucceeds(restore(target.port()));
+    assertThat(direct(target.port(), "FT._LIST")).isEqualTo("[books, notes]");
+    assertThat(direct(target.port(), "FT.SEARCH library * LIMIT 0 0")).isEqualTo("[2]");
   }
 
   @Test

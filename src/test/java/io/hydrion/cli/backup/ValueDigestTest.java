@@ -32,6 +32,19 @@ class ValueDigestTest extends StoreServers {
   }
 
   @Test
+  void scores_differUnlessOnlyInTheLastDigitsOfAFraction() {
+    HydrionClient client = start("a").client();
+    List<Long> digests = new ArrayList<>();
+    for (String score :
+        List.of("12.300000000000002", "12.3", "12.3001", "3479099956230698", "3479099956230699")) {
+      run(client, "ZADD z " + score + " m");
+      digests.add(ValueDigest.of(Bytes.of((String) run(client, "DUMP z")), 0));
+    }
+    assertThat(digests.removeFirst()).isEqualTo(digests.getFirst());
+    assertThat(digests).doesNotHaveDuplicates();
+  }
+
+  @Test
   void moduleValue_differsFromNoValue_andFromOtherTypes() {
     HydrionClient client = start("a").client();
     run(client, "BF.ADD b x");
