@@ -131,6 +131,10 @@ public final class CommandExecutor {
     row.subcommands().forEach(this::define);
   }
 
+  CommandHandler handler(CommandSpec command) {
+    return handlers[command.id()];
+  }
+
   /** Makes a writing thread help to free memory if needed; see {@link DirectReclaim#assist}. */
   public void assistReclaim(Worker worker, int bytes) {
     context.reclaim().get().assist(worker, bytes);

@@ -54,13 +54,24 @@ public final class Suspension {
    * Work to do without locks before a command can be finished.
    *
    * @param cancel stops a task that only reads; null if the task completes without its client too
+   * @param outcome completes what the task has only begun; null if the task does all of the work
    */
   record Work(
       Runnable task,
       CommandHandler then,
       Runnable last,
       Continuation continuation,
-      @Nullable Runnable cancel) {}
+      @Nullable Runnable cancel,
+      @Nullable CompletableFuture<?> outcome) {
+    Work(
+        Runnable task,
+        CommandHandler then,
+        Runnable last,
+        Continuation continuation,
+        @Nullable Runnable cancel) {
+      this(task, then, last, continuation, cancel, null);
+    }
+  }
 
   private final Request request;
   private Map<DatabaseKey, Long> attempts = new HashMap<>();
@@ -70,6 +81,7 @@ public final class Suspension {
   private @Nullable Wait wait;
   private @Nullable Work work;
   private @Nullable QueuedCommand retained;
+  private BackgroundWork.@Nullable Pipeline unstarted;
 
   Suspension(Request request) {
     this.request = request;
@@ -128,6 +140,7 @@ public final class Suspension {
       waits = false;
       wait = null;
       work = null;
+      unstarted = null;
     }
   }
 
@@ -267,6 +280,27 @@ public final class Suspension {
   public void await(Runnable task, CommandHandler then, Runnable last) {
     waits = true;
     work = new Work(task, then, last, Continuation.REPLIES, null);
+  }
+
+  /**
+   * Like {@link #await}, for a task that only submits work, which {@code outcome} completes. If the
+   * client has pipelined further calls of the same command, their tasks run in order before any
+   * outcome is awaited. The handler must do nothing but check its arguments and call this.
+   */
+  public void awaitPipelined(Runnable task, CompletableFuture<?> outcome, CommandHandler then) {
+    waits = true;
+    work = new Work(task, then, () -> {}, Continuation.REPLIES, null, outcome);
+  }
+
+  void setUnstarted(BackgroundWork.Pipeline pipeline) {
+    unstarted = pipeline;
+  }
+
+  /** Returns and forgets the work of {@link #awaitPipelined}, which the caller has to start. */
+  public BackgroundWork.@Nullable Pipeline takeUnstarted() {
+    BackgroundWork.Pipeline taken = unstarted;
+    unstarted = null;
+    return taken;
   }
 
   /**

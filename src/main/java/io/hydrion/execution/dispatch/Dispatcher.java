@@ -1,5 +1,6 @@
 package io.hydrion.execution.dispatch;
 
+import io.hydrion.execution.BackgroundWork;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.LongCommands;
@@ -7,6 +8,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Transactions;
 import io.hydrion.execution.Worker;
+import io.hydrion.execution.WorkerPool;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.execution.session.ClientWait;
@@ -63,6 +65,11 @@ public final class Dispatcher {
         new CommandPreconditions(context, executor, transactions, eviction, new Throttle(context));
   }
 
+  /** The workers for threads that have none of their own. */
+  public WorkerPool workers() {
+    return executor.workers();
+  }
+
   /**
    * Runs the commands in a range of bytes and leaves their replies in the worker's writer.
    *
@@ -94,7 +101,7 @@ public final class Dispatcher {
     try {
       while (at < end) {
         boolean isAlone = decoder.hasDetached();
-        int most = session.isAuthenticated() && !isAlone ? CommandBatch.COMMANDS_MAX : 1;
+        int most = session.isAuthenticated() && !isAlone ? session.batchSize() : 1;
         int next = decode(session, worker, a, at, end, most);
         int count = batch.count();
         if (count > 1) {
@@ -110,6 +117,14 @@ public final class Dispatcher {
             decoder.releaseDetached();
           }
           if (!session.isRunnable() || worker.isTimeSliceOver()) {
+            i = startPipeline(session, worker, a, i);
+            // The rest of the batch will be decoded again, so the next one gets shorter. That is
+            // not so for a wait for the disk, which loads the keys of the whole batch.
+            if ((i + 1 < count || count == session.batchSize())
+                && session.isSuspended()
+                && !session.awaits(ClientWait.Reason.DISK)) {
+              session.setBatchSize(2 * (i + 1));
+            }
             decoder.restore(a);
             decoder.reset();
             int start = i == 0 ? at : batch.end(i - 1);
@@ -125,6 +140,8 @@ public final class Dispatcher {
         }
         if (count < most && !decoder.endedEarly()) {
           break;
+        } else if (count == session.batchSize()) {
+          session.setBatchSize(2 * count);
         }
       }
     } finally {
@@ -276,6 +293,30 @@ public final class Dispatcher {
   }
 
   /**
+   * Starts the background work that the client waits for, if the following calls of the same
+   * command may join it.
+   *
+   * @return the position of the last command that the client waits for
+   */
+  private int startPipeline(Session session, Worker worker, byte[] a, int i) {
+    BackgroundWork.Pipeline pipeline = worker.request().suspension().takeUnstarted();
+    if (pipeline == null) {
+      return i;
+    }
+    CommandSpec command = worker.request().command();
+    int last = i;
+    while (last + 1 < worker.batch().count()
+        && worker.prefetch().command(last + 1) == command
+        && isUnrestricted(
+            session, command, point(session, worker, a, last + 1, command), Session.LIMITED)
+        && pipeline.add(worker.request())) {
+      last++;
+    }
+    pipeline.start();
+    return last;
+  }
+
+  /**
    * Postpones a command until its keys are loaded from disk, and prefetches the keys of the rest of
    * its batch.
    */
@@ -293,7 +334,18 @@ public final class Dispatcher {
 
   /** Whether a command needs none of the preconditions. */
   private boolean isUnrestricted(Session session, CommandSpec command, Request request) {
-    return (session.restrictions() | serverFlags.restrictions() | command.restrictions()) == 0
+    return isUnrestricted(session, command, request, 0);
+  }
+
+  /**
+   * @param waived the restrictions of the session that the caller checks itself
+   */
+  private boolean isUnrestricted(
+      Session session, CommandSpec command, Request request, int waived) {
+    return ((session.restrictions() & ~waived)
+                | serverFlags.restrictions()
+                | command.restrictions())
+            == 0
         && command.accepts(request.argc())
         && !session.decoder().hasDropped()
         && request.byteCount() <= CommandPreconditions.LARGE_BYTES

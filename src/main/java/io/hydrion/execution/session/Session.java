@@ -1,5 +1,6 @@
 package io.hydrion.execution.session;
 
+import io.hydrion.protocol.CommandBatch;
 import io.hydrion.protocol.RespDecoder;
 import io.hydrion.security.audit.Actor;
 import io.hydrion.security.audit.LogTags;
@@ -75,6 +76,7 @@ public final class Session implements LogTags.Source {
   private volatile boolean isClosing;
   private volatile int database;
   private volatile boolean resp3;
+  private int batchSize = CommandBatch.COMMANDS_MAX;
 
   /** Whether the client is restoring a backup; see {@link ClientMemory#setRestoring}. */
   volatile boolean isRestoring;
@@ -172,6 +174,15 @@ public final class Session implements LogTags.Source {
   /** The decoder of the client's bytes. */
   public RespDecoder decoder() {
     return decoder;
+  }
+
+  /** The most commands that are decoded at once. */
+  public int batchSize() {
+    return batchSize;
+  }
+
+  public void setBatchSize(int commands) {
+    batchSize = Math.min(commands, CommandBatch.COMMANDS_MAX);
   }
 
   /** The client's address as {@code ip:port}, or {@code path:0}. */

@@ -224,8 +224,8 @@ public final class EventCommands {
     request.budget().reserve(request.byteCount());
     EventOptions options = EventOptions.parse(request, 3, EventOptions.APPEND);
     List<NewEvent> all = options.endEvent(request);
-    calls.reply(
-        request, store -> store.append(stream, all, options.expected).join(), EventCommands::place);
+    calls.replyAppended(
+        request, store -> store.append(stream, all, options.expected), EventCommands::place);
   }
 
   /** Replies with the global position and the stream version of an appended record. */

@@ -84,9 +84,7 @@ public final class EventOptions {
     options.dataAt = at - 1;
     GivenOptions given = new GivenOptions();
     for (int i = at; i < request.argc(); i++) {
-      int option = i;
-      String name =
-          allowed.stream().filter(word -> request.is(option, word)).findFirst().orElse("");
+      String name = option(request, i, allowed);
       boolean isAlone = FLAGS.contains(name);
       if (name.isEmpty() || (!isAlone && ++i == request.argc())) {
         throw new CommandError(Errors.SYNTAX);
@@ -102,6 +100,16 @@ public final class EventOptions {
       }
     }
     return options;
+  }
+
+  /** Returns the allowed option that an argument is, or an empty string. */
+  private static String option(Request request, int i, List<String> allowed) {
+    for (String name : allowed) {
+      if (request.is(i, name)) {
+        return name;
+      }
+    }
+    return "";
   }
 
   /** Whether the client asks only for new events (FROM $). */

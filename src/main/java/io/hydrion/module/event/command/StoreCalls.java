@@ -1,5 +1,6 @@
 package io.hydrion.module.event.command;
 
+import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.session.Session;
 import io.hydrion.module.event.service.EventReplies;
@@ -18,6 +19,12 @@ import java.util.function.Consumer;
 
 /** Runs the event store operations of commands in the background, while their clients wait. */
 final class StoreCalls {
+  /**
+   * While this many bytes wait for the store, the appends of a pipeline are submitted one at a
+   * time. The store would refuse them if its queue were full.
+   */
+  private static final long BACKLOG_BYTES = 8 << 20;
+
   private final EventService events;
 
   StoreCalls(EventService events) {
@@ -50,30 +57,58 @@ final class StoreCalls {
     request
         .suspension()
         .await(
-            () -> {
-              try {
-                done.complete(operation.run(events.store()));
-              } catch (IOException e) {
-                events.warn(e);
-                done.completeExceptionally(e);
-              } catch (RuntimeException e) {
-                done.completeExceptionally(e);
-              }
-            },
-            (again, out) -> {
-              if (!done.isCompletedExceptionally()) {
-                finish.run(again, out, done.join());
-              } else if (done.exceptionNow() instanceof CommandError error) {
-                throw error;
-              } else {
-                out.error(EventReplies.error(done.exceptionNow()));
-              }
-            },
+            () -> run(operation, done),
+            finishing(done, finish),
             () -> {
               if (done.state() == Future.State.SUCCESS) {
                 release.accept(done.join());
               }
             });
+  }
+
+  /**
+   * Submits an append, and replies with its result. Those of one pipeline are submitted together,
+   * so they share a write and a sync.
+   */
+  <T> void replyAppended(
+      Request request, Operation<CompletableFuture<T>> submit, BiConsumer<RespWriter, T> reply) {
+    request.memory().reserveToWait();
+    CompletableFuture<CompletableFuture<T>> submitted = new CompletableFuture<>();
+    CompletableFuture<T> done = submitted.thenCompose(appended -> appended);
+    request
+        .suspension()
+        .awaitPipelined(
+            () -> {
+              run(submit, submitted);
+              if (events.appendsMemory() > BACKLOG_BYTES) {
+                done.handle((result, failure) -> true).join();
+              }
+            },
+            done,
+            finishing(done, (again, out, result) -> reply.accept(out, result)));
+  }
+
+  private <T> void run(Operation<T> operation, CompletableFuture<T> done) {
+    try {
+      done.complete(operation.run(events.store()));
+    } catch (IOException e) {
+      events.warn(e);
+      done.completeExceptionally(e);
+    } catch (RuntimeException e) {
+      done.completeExceptionally(e);
+    }
+  }
+
+  private static <T> CommandHandler finishing(CompletableFuture<T> done, Finish<T> finish) {
+    return (again, out) -> {
+      if (!done.isCompletedExceptionally()) {
+        finish.run(again, out, done.join());
+      } else if (done.exceptionNow() instanceof CommandError error) {
+        throw error;
+      } else {
+        out.error(EventReplies.error(done.exceptionNow()));
+      }
+    };
   }
 
   /** Reads events or a snapshot in the background, and replies with the result. */

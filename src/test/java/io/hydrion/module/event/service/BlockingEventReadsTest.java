@@ -70,6 +70,30 @@ class BlockingEventReadsTest {
   }
 
   @Test
+  void read_behindPipelinedAppends_findsThoseThatWereAllowed() throws IOException {
+    call(admin, "ACL SETUSER u on nopass +@all ~a");
+    call(reader, "AUTH u any");
+    reader.send(
+        Bytes.of(
+            """
+            EVENT.APPEND a one
+            EVENT.APPEND a two NX
+            EVENT.APPEND b three
+            EVENT.APPEND a four VERSION 1
+            EVENT.APPEND a five ID
+            EVENT.READ a FROM 1 BLOCK 0
+            """));
+    assertThat(reply(reader)).isEqualTo("[0, 0]");
+    assertThat(reply(reader)).startsWith("-STREAMEXISTS");
+    assertThat(reply(reader)).startsWith("-NOPERM");
+    assertThat(reply(reader)).isEqualTo("[1, 1]");
+    assertThat(reply(reader)).isEqualTo("-ERR syntax error");
+    assertThat(reply(reader)).contains("four");
+    assertThat(call(admin, "INFO commandstats"))
+        .containsPattern("event.append:calls=4,.*rejected_calls=1,failed_calls=2");
+  }
+
+  @Test
   void read_waitsOnlyForItsOwnEvents_andHoldsBackThePipeline() throws IOException {
     call(admin, "EVENT.APPEND a old TYPE t");
     assertThat(call(reader, "EVENT.READ a BLOCK 0")).contains("old");
