@@ -6,6 +6,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
+import io.hydrion.execution.WorkerPool;
 import io.hydrion.execution.session.Departure;
 import io.hydrion.execution.session.NoOutput;
 import io.hydrion.execution.session.Session;
@@ -21,6 +22,7 @@ import io.hydrion.security.tls.TlsPeer;
 import io.netty.channel.Channel;
 import java.io.UncheckedIOException;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -56,6 +58,7 @@ public final class BlockingConnection {
   private final ServerContext context;
   private final Channel channel;
   private final BlockingSocket socket;
+  private final PausableExecutor tasks;
   private final Session session;
   private final Thread thread;
   private final @Nullable String refusal;
@@ -72,19 +75,14 @@ public final class BlockingConnection {
     this.channel = channel;
     context = backend.context();
     socket = new BlockingSocket(channel, this::reportMemory, this::leave);
+    tasks = new PausableExecutor(channel.eventLoop());
     SessionAddresses from = SessionAddresses.of(channel);
     Output output = new Output();
     Runnable begin =
         () ->
             commands =
                 new LocalConnection(
-                    backend,
-                    worker,
-                    channel.eventLoop(),
-                    from.remote(),
-                    from.local(),
-                    from.isLoopback(),
-                    output);
+                    backend, worker, tasks, from.remote(), from.local(), from.isLoopback(), output);
     refusal = backend.admission().admit(from.remote(), from.isLoopback(), begin);
     if (commands == null) {
       session = new Session(0, output, from, 0);
@@ -310,8 +308,10 @@ public final class BlockingConnection {
    */
   public OwnedBytes call(RespWriter request, BooleanSupplier cancelIfAsked) {
     session.limitBulkLength(backend.settings().get(PROTO_MAX_BULK_LEN));
-    var reply = requireNonNull(commands).call(request.bytes(), request.length());
-    reply.whenComplete((bytes, failure) -> wake());
+    CompletableFuture<OwnedBytes> reply = begin(requireNonNull(commands), request);
+    if (!reply.isDone()) {
+      reply.whenComplete((bytes, failure) -> wake());
+    }
     while (!reply.isDone() && !thread.isInterrupted()) {
       // A timeout would wake the scheduler's timer thread for each command.
       if (cancelIfAsked.getAsBoolean()) {
@@ -321,6 +321,24 @@ public final class BlockingConnection {
       }
     }
     return BlockingSocket.await(reply);
+  }
+
+  /**
+   * Begins a command on this thread, since most take less time than two hand-offs to the event loop
+   * and back. One that has to wait continues there.
+   */
+  private CompletableFuture<OwnedBytes> begin(LocalConnection to, RespWriter request) {
+    if (!tasks.tryPause()) {
+      return to.call(request.bytes(), request.length());
+    }
+    WorkerPool workers = backend.dispatcher().workers();
+    Worker worker = workers.take();
+    try {
+      return to.callHere(request.bytes(), request.length(), worker);
+    } finally {
+      workers.release(worker);
+      tasks.resume();
+    }
   }
 
   /** Makes a waiting {@link #call} check whether it is cancelled. Any thread may call this. */

@@ -96,7 +96,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   private final Backend backend;
   private final AppendLogService durability;
-  private final Worker worker;
+  private Worker worker;
   private final Executor executor;
   private final Session session;
   private final User user;
@@ -226,15 +226,32 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
    */
   public CompletableFuture<OwnedBytes> call(byte[] request, int length, IntConsumer onWait) {
     Call call = new Call(request, length, onWait);
-    executor.execute(
-        () -> {
-          session.activity().inputBytes += length;
-          calls.add(call);
-          if (calls.size() == 1) {
-            run();
-          }
-        });
+    executor.execute(() -> begin(call));
     return call.result;
+  }
+
+  /**
+   * Like {@link #call(byte[], int)}, but on the calling thread and with its worker, until a command
+   * has to wait. The executor must have no task of this connection, and run none meanwhile.
+   */
+  CompletableFuture<OwnedBytes> callHere(byte[] request, int length, Worker own) {
+    Worker usual = worker;
+    worker = own;
+    try {
+      Call call = new Call(request, length, bytes -> {});
+      begin(call);
+      return call.result;
+    } finally {
+      worker = usual;
+    }
+  }
+
+  private void begin(Call call) {
+    session.activity().inputBytes += call.length;
+    calls.add(call);
+    if (calls.size() == 1) {
+      run();
+    }
   }
 
   /** Runs calls until one has to wait or none are left. */
