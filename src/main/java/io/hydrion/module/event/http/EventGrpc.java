@@ -271,18 +271,7 @@ public final class EventGrpc implements Routes {
     if (count < 0) {
       throw new IllegalArgumentException("count: " + count);
     }
-    EventSender sender = sender(call, which, false);
-    if (count > 0) {
-      sender.sendPage(which, count, true);
-      return;
-    }
-    await(
-        call,
-        events.call(store -> RequiredReads.stream(store, which)),
-        store -> {
-          call.sendHeaders();
-          sender.sendAll(store, new StoreReads.Start(which, 0), false);
-        });
+    sender(call, which, false).send(which, count);
   }
 
   private void subscribe(GrpcCall call, Selection which, boolean withCaughtUp) {
@@ -293,7 +282,7 @@ public final class EventGrpc implements Routes {
         start -> {
           // Send the headers now, since the first event may be a long time coming.
           call.sendHeaders();
-          sender.sendAll(start.getKey(), start.getValue().tellingCaughtUp(withCaughtUp), true);
+          sender.follow(start.getKey(), start.getValue().tellingCaughtUp(withCaughtUp));
         });
   }
 

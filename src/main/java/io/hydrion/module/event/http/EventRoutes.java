@@ -415,18 +415,7 @@ public final class EventRoutes implements Routes {
     long from = number(context, "from", flag(context, "backward") ? Selection.END : 0);
     Selection which = selection(context, stream, from, null);
     int count = count(context);
-    EventSender response = response(context, which, false);
-    await(
-        context,
-        events.call(store -> RequiredReads.stream(store, which)),
-        store -> {
-          context.response().setChunked(true).putHeader("content-type", "application/x-ndjson");
-          if (count == 0) {
-            response.sendAll(store, new StoreReads.Start(which, 0), false);
-          } else {
-            response.sendPage(which, count, false);
-          }
-        });
+    response(context, which, false).send(which, count);
   }
 
   private void subscribe(RoutingContext context, @Nullable String stream) {
@@ -452,7 +441,7 @@ public final class EventRoutes implements Routes {
           if (isNewOnly) {
             context.response().write("id: " + (start.getValue().which().from() - 1) + "\n\n");
           }
-          response.sendAll(start.getKey(), start.getValue().tellingCaughtUp(withCaughtUp), true);
+          response.follow(start.getKey(), start.getValue().tellingCaughtUp(withCaughtUp));
         });
   }
 
@@ -480,13 +469,19 @@ public final class EventRoutes implements Routes {
 
       @Override
       Future<Void> write(Buffer page) {
-        return response.write(page);
+        return begun().write(page);
+      }
+
+      private HttpServerResponse begun() {
+        return isLive || response.headWritten()
+            ? response
+            : response.setChunked(true).putHeader("content-type", "application/x-ndjson");
       }
 
       @Override
       void end(@Nullable Throwable failure) {
         if (failure == null) {
-          response.end();
+          begun().end();
           return;
         }
         if (isLive) {

@@ -32,7 +32,7 @@ abstract class EventSender implements Flow.Subscriber<List<Event>> {
   private final @Nullable String stream;
   private final String prefix;
   private final EventPermission right;
-  private Flow.@Nullable Subscription subscription;
+  private volatile Flow.@Nullable Subscription subscription;
   private volatile boolean isOver;
 
   /**
@@ -76,26 +76,24 @@ abstract class EventSender implements Flow.Subscriber<List<Event>> {
     return new StoreReads(store, events.readMemory(), reader());
   }
 
-  /** Sends all selected events, page by page. */
-  void sendAll(EventStore store, StoreReads.Start start, boolean isLive) {
-    if (isLive) {
-      events.subscribe(store, start, reader(), this);
-    } else {
-      reads(store).pages(start, false).subscribe(this);
-    }
+  /** Sends the selected events and then new ones. */
+  void follow(EventStore store, StoreReads.Start start) {
+    events.subscribe(store, start, reader(), this);
   }
 
   /**
-   * Sends a single page of up to {@code count} events.
+   * Sends existing events, or fails unless their stream {@linkplain RequiredReads#stream exists}.
    *
-   * @param requiresStream whether to check {@link RequiredReads#stream} first, on the same thread
+   * @param count the most events, in a single page; 0 for all, page by page
    */
-  void sendPage(Selection which, int count, boolean requiresStream) {
+  void send(Selection which, int count) {
     events
         .call(
             store -> {
-              if (requiresStream) {
-                RequiredReads.stream(store, which);
+              RequiredReads.stream(store, which);
+              if (count == 0) {
+                reads(store).pages(which, false).subscribe(this);
+                return store;
               }
               try (Held<List<Event>> page = reads(store).read(which, count)) {
                 onNext(page.value());
@@ -123,15 +121,12 @@ abstract class EventSender implements Flow.Subscriber<List<Event>> {
 
   @Override
   public void onSubscribe(Flow.Subscription made) {
-    exchange.execute(
-        () -> {
-          subscription = made;
-          if (isOver) {
-            made.cancel();
-          } else {
-            made.request(1);
-          }
-        });
+    subscription = made;
+    if (isOver) {
+      made.cancel();
+    } else {
+      made.request(1);
+    }
   }
 
   @Override

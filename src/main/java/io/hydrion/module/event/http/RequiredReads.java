@@ -23,13 +23,12 @@ import java.util.function.Function;
 final class RequiredReads {
   private RequiredReads() {}
 
-  /** Checks that the stream exists, unless deleted events are wanted too; returns the store. */
-  static EventStore stream(EventStore store, Selection which) throws IOException {
+  /** Checks that the stream exists, unless deleted events are wanted too. */
+  static void stream(EventStore store, Selection which) throws IOException {
     String stream = which.stream();
     if (stream != null && !which.includesDeleted() && store.versions(stream).expected() == 0) {
       throw new NoSuchElementException("stream not found");
     }
-    return store;
   }
 
   /**

@@ -14,7 +14,23 @@ import org.jspecify.annotations.Nullable;
 
 /** Writes events and subscription messages in RESP. */
 public final class EventReplies {
+  private static final byte[] POSITION = encoded("position");
+  private static final byte[] STREAM = encoded("stream");
+  private static final byte[] VERSION = encoded("version");
+  private static final byte[] ID = encoded("id");
+  private static final byte[] TYPE = encoded("type");
+  private static final byte[] TIME = encoded("time");
+  private static final byte[] METADATA = encoded("metadata");
+  private static final byte[] DATA = encoded("data");
+
   private EventReplies() {}
+
+  /** Encodes the name of a field once, since names are half of an event's elements. */
+  private static byte[] encoded(String name) {
+    RespWriter out = new RespWriter();
+    out.bulk(name);
+    return out.toBytes();
+  }
 
   /** Writes an event as a RESP map. */
   public static void event(RespWriter out, Event event) {
@@ -27,23 +43,23 @@ public final class EventReplies {
     boolean hasMetadata = !event.metadata().isEmpty();
     boolean isNotice = event.isDeletion() || event.isTruncation();
     out.map(7 + (hasMetadata ? 1 : 0) + (isNotice ? 1 : 0));
-    out.bulk("position");
+    out.raw(POSITION);
     out.integer(event.position());
-    out.bulk("stream");
+    out.raw(STREAM);
     out.bulk(Bytes.utf8(event.stream()));
-    out.bulk("version");
+    out.raw(VERSION);
     out.integer(event.version());
-    out.bulk("id");
+    out.raw(ID);
     out.bulk(Bytes.utf8(event.id()));
-    out.bulk("type");
+    out.raw(TYPE);
     out.bulk(Bytes.utf8(event.type()));
-    out.bulk("time");
+    out.raw(TIME);
     out.integer(event.timeMillis());
     if (hasMetadata) {
-      out.bulk("metadata");
+      out.raw(METADATA);
       out.bulk(Bytes.utf8(event.metadata()));
     }
-    out.bulk("data");
+    out.raw(DATA);
     out.bulk(event.data());
     if (isNotice) {
       out.bulk(event.isDeletion() ? "deleted" : "truncated");
