@@ -558,8 +558,8 @@ def events(s):
     yield Row("grpc-append", rig.in_java("", 500, "grpc-append", 500, p + "grpc:", data, server=s.ours).view(int), webdis("grpc").total(int))
     yield Row("grpc-read", rig.in_java("", 50, "grpc-read", 50, p + "old:", server=s.ours).view(int), read.theirs.total(lambda r: len(b"".join(r))))
 
-    s.fill(f"EVENT.APPEND {p}job:<digit><digit2> <value>", f"XADD {p}jobs 0-* data <value>", count=2000)
-    s.fill(f"EVENT.GROUP CREATE {p}workers PREFIX {p}job:", f"XGROUP CREATE {p}jobs g 0", count=1)
+    s.fill(f"EVENT.APPEND {p}jobs <value>", f"XADD {p}jobs 0-* data <value>", count=2000)
+    s.fill(f"EVENT.GROUP CREATE {p}workers STREAM {p}jobs", f"XGROUP CREATE {p}jobs g 0", count=1)
 
     def worker(server, rewind, take, ack, events, count):
         def run():
