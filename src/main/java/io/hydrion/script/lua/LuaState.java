@@ -173,8 +173,8 @@ public final class LuaState {
   }
 
   /**
-   * Returns the estimated bytes that this Lua state retained after its last program ended. Any
-   * thread may call this.
+   * Returns the estimated bytes that this Lua state keeps between programs. Any thread may call
+   * this.
    */
   public long retainedBytes() {
     return account.retained();

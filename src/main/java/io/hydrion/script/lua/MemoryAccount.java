@@ -2,8 +2,8 @@ package io.hydrion.script.lua;
 
 import io.hydrion.memory.Heap;
 import java.lang.ref.WeakReference;
-import java.util.ArrayList;
-import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -39,8 +39,11 @@ final class MemoryAccount {
    */
   private static final int FUTILE_COLLECTIONS_MAX = 3;
 
+  /** About the size of the largest Java array. */
+  private static final int OBJECT_MAX = Integer.MAX_VALUE - 64;
+
   private final LuaMemory shared;
-  private final List<Sample> samples = new ArrayList<>();
+  private final Queue<Sample> samples = new ConcurrentLinkedQueue<>();
 
   /** The number of bytes that may be allocated before the next allocation is sampled. */
   private long credit = STEP;
@@ -74,10 +77,7 @@ final class MemoryAccount {
   private WeakReference<Object> sentinel = new WeakReference<>(null);
 
   /** The bytes that this Lua state has reserved in the shared total, {@link LuaMemory#claimed}. */
-  private long claimed;
-
-  /** The estimated live bytes when the last program ended. */
-  private volatile long retained;
+  private volatile long claimed;
 
   private static final class Sample extends WeakReference<Object> {
     final long bytes;
@@ -101,7 +101,6 @@ final class MemoryAccount {
     samples.clear();
     sampled = 0;
     survived = 0;
-    retained = 0;
   }
 
   void setOwner(Object value) {
@@ -112,7 +111,6 @@ final class MemoryAccount {
   void forget(Predicate<Object> isGone) {
     samples.removeIf(sample -> sample.owner != null && isGone.test(sample.owner));
     sumUp();
-    retained = survived;
   }
 
   /** Releases the memory reservation when a Lua program ends. */
@@ -126,7 +124,6 @@ final class MemoryAccount {
     futileCollections = 0;
     assumedGarbage = 0;
     claim(0);
-    retained = survived;
   }
 
   /**
@@ -151,7 +148,9 @@ final class MemoryAccount {
    * @throws LuaError "not enough memory"
    */
   void reserve(long bytes) {
-    if (bytes >= SMALL) {
+    if (bytes > OBJECT_MAX) {
+      throw LuaError.outOfMemory();
+    } else if (bytes >= SMALL) {
       check(bytes);
     }
   }
@@ -252,8 +251,16 @@ final class MemoryAccount {
     }
   }
 
+  /**
+   * Returns the bytes that are still live, less what a running program has claimed. Any thread may
+   * call this. It is not cached, because a program's garbage may be collected long after its end.
+   */
   long retained() {
-    return retained;
+    long live = 0;
+    for (Sample sample : samples) {
+      live += sample.hasSurvived && !sample.refersTo(null) ? sample.bytes : 0;
+    }
+    return Math.max(0, live - claimed);
   }
 
   /** Returns the estimated number of bytes that the program holds. */

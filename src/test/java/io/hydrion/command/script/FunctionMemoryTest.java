@@ -13,8 +13,9 @@ class FunctionMemoryTest extends CommandTest {
   private static final long MB = 1 << 20;
 
   private static String library(String name) {
-    return "#!lua name=%s\nlocal cache = {} redis.register_function('%s', function()"
+    return "#!lua name=%s\nlocal cache = {} redis.register_function('%s', function(_, args)"
             .formatted(name, name)
+        + " if args[1] then cache = nil return end"
         + " for i = 1, 4 do cache[#cache + 1] = string.rep('x', 2^20) end end)";
   }
 
@@ -38,6 +39,13 @@ class FunctionMemoryTest extends CommandTest {
     System.gc();
     run("FCALL", "other", "0");
     assertThat(keptMegabytes()).isEqualTo(8);
+  }
+
+  @Test
+  void garbageOfAFunction_isReleasedWithoutAnotherCall() {
+    run("FCALL", "first", "0", "drop");
+    System.gc();
+    assertThat(keptMegabytes()).isEqualTo(4);
   }
 
   @Test
