@@ -6,6 +6,7 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.metrics.Monitors;
+import io.hydrion.execution.session.Transaction;
 import io.hydrion.execution.state.Pause;
 import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.memory.Copies;
@@ -221,9 +222,7 @@ public final class Scripts {
     boolean writes = (needs & CommandFlags.WRITE) != 0;
     if (error == null && writes && isReadOnly) {
       error = "ERR Can not execute a script with write flag using *_ro command.";
-    } else if (error == null
-        && (needs & CommandFlags.DENYOOM) != 0
-        && !eviction.admitsWrites(request.db().index())) {
+    } else if (error == null && (needs & CommandFlags.DENYOOM) != 0 && !admitsWrites(request)) {
       error = Errors.OUT_OF_MEMORY;
     }
     if (error != null) {
@@ -238,14 +237,21 @@ public final class Scripts {
       Request request,
       @Nullable Set<ScriptFlag> flags,
       boolean isReadOnly) {
-    return new ScriptRun(
-        host,
-        name,
-        isFunction,
-        request,
-        flags,
-        isReadOnly,
-        eviction.admitsWrites(request.db().index()));
+    return new ScriptRun(host, name, isFunction, request, flags, isReadOnly, admitsWrites(request));
+  }
+
+  /**
+   * Whether the memory limits let a script add data. They admit a transaction as a whole, so its
+   * earlier commands cannot make them refuse a script.
+   */
+  private boolean admitsWrites(Request request) {
+    int database = request.db().index();
+    Transaction transaction = request.session().transaction();
+    boolean isStore = context.keyspace().stores().of(database) != null;
+    return (transaction != null
+            && transaction.isWithinLimits()
+            && (!isStore || transaction.isCheckedFor(database)))
+        || eviction.admitsWrites(database);
   }
 
   // ---- SCRIPT

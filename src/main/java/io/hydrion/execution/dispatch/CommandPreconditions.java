@@ -239,6 +239,11 @@ final class CommandPreconditions {
     if (transaction == null || !request.command().has(CommandFlags.LOCKS_QUEUED)) {
       return eviction.evictToLimit(worker, session.nextDatabase(), bytes);
     }
+    transaction.setWithinLimits(evictForExec(worker, transaction, session.database(), bytes));
+    return transaction.isWithinLimits();
+  }
+
+  private boolean evictForExec(Worker worker, Transaction transaction, int database, long bytes) {
     long rest = bytes;
     for (Map.Entry<Integer, Long> writes : transaction.bytesElsewhere().entrySet()) {
       rest -= writes.getValue();
@@ -246,7 +251,7 @@ final class CommandPreconditions {
         return false;
       }
     }
-    return eviction.evictToLimit(worker, session.database(), Math.max(0, rest));
+    return eviction.evictToLimit(worker, database, Math.max(0, rest));
   }
 
   private @Nullable CommandSpec queue(

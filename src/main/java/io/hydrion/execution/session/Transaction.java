@@ -25,6 +25,7 @@ public final class Transaction {
 
   private final List<Supplier<QueuedCommand>> commands = new ArrayList<>();
   private boolean failed;
+  private boolean isWithinLimits;
   private int flags;
   private int moduleCommands;
 
@@ -61,6 +62,20 @@ public final class Transaction {
 
   public Map<Integer, Long> bytesElsewhere() {
     return bytesElsewhere;
+  }
+
+  /** Whether EXEC checks the limit of this database's store. */
+  public boolean isCheckedFor(int number) {
+    return number == firstDatabase || bytesElsewhere.containsKey(number);
+  }
+
+  /** Whether the data was within its memory limits when EXEC was checked. */
+  public boolean isWithinLimits() {
+    return isWithinLimits;
+  }
+
+  public void setWithinLimits(boolean value) {
+    isWithinLimits = value;
   }
 
   // Only the session's own thread writes the volatile fields.

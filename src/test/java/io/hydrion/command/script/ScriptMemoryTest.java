@@ -3,10 +3,11 @@ package io.hydrion.command.script;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.testing.CommandTest;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tests that what a script keeps counts against its limit, so that it cannot exhaust the heap. */
+/** Tests the memory limits of scripts. */
 class ScriptMemoryTest extends CommandTest {
   @ParameterizedTest
   @ValueSource(
@@ -27,5 +28,21 @@ class ScriptMemoryTest extends CommandTest {
         return kept[1] and collectgarbage('count')
         """;
     assertThat((Long) run("EVAL", script.formatted(message), "0")).isGreaterThan(1900);
+  }
+
+  @Test
+  void transaction_thatCrossesMaxmemory_runsAllItsScripts_andTheNextOneNone() {
+    String write = "return redis.call('incr', KEYS[1])";
+    check("OK", "CONFIG", "SET", "maxmemory", "8mb", "maxmemory-policy", "noeviction");
+    run("MULTI");
+    run("EVAL", "redis.call('setrange', KEYS[1], 12e6, 'x') return 0", "1", "big");
+    run("EVAL", write, "1", "n");
+    run("EVAL", "#!lua flags=allow-stale\n" + write, "1", "n");
+    check(list(0L, 1L, 2L), "EXEC");
+
+    run("MULTI");
+    run("EVAL", write, "1", "n");
+    assertThat(run("EXEC")).asString().startsWith("[-OOM");
+    check("2", "GET", "n");
   }
 }
