@@ -14,6 +14,7 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.script.lua.LuaError;
 import io.hydrion.script.lua.LuaState;
 import io.hydrion.script.lua.LuaString;
@@ -145,8 +146,10 @@ final class CommandCaller {
       }
       return ScriptErrors.counted(lua, refusal);
     }
-    if (running.command().has(CommandFlags.CHANGES)
-        && !current.beginEffect(running.command().has(CommandFlags.WRITE))) {
+    CommandSpec called = running.command();
+    boolean hasEffect =
+        called.has(CommandFlags.CHANGES) || called.has(CommandTrait.HAS_SIDE_EFFECTS);
+    if (hasEffect && !current.beginEffect(called.has(CommandFlags.WRITE))) {
       throw ScriptErrors.raise(
           ScriptErrors.ofReply(lua, Objects.requireNonNull(current.killError())));
     }

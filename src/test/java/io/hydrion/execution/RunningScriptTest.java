@@ -326,6 +326,23 @@ class RunningScriptTest {
   }
 
   @Test
+  void shortScript_thatIsSlowAfterAReadWithSideEffects_isNotRepeated() throws Exception {
+    try (GatedServer server = new GatedServer(directory)) {
+      String script = "redis.call('touch', KEYS[1]) redis.call('gate.pass') return math.max(1)";
+      TestSocket client = server.connect();
+      Gate gate = server.closeScriptGate();
+      client.send(new String[] {"EVAL", script, "1", "k"});
+      gate.awaitReached();
+      server.clock.advanceMillis(100);
+      server.awaitWatchdog();
+      gate.open();
+
+      assertThat(client.read()).isEqualTo(1L);
+      assertThat(server.run("INFO commandstats")).contains("cmdstat_touch:calls=1,");
+    }
+  }
+
+  @Test
   void shortScript_thatIsSlowInAnErrorHandler_runsTheWholeHandler() throws Exception {
     try (GatedServer server = new GatedServer(directory)) {
       String script =

@@ -75,7 +75,7 @@ public enum CommandTrait {
 
   /**
    * The command is read-only, but changes idle times or cursors, or runs a query on tables, so an
-   * HTTP GET must not run it.
+   * HTTP GET must not run it, and the server never repeats it.
    */
   HAS_SIDE_EFFECTS,
 
