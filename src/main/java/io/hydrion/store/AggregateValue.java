@@ -146,6 +146,23 @@ public abstract class AggregateValue implements Value {
   }
 
   /**
+   * Starts the blocks of a value for {@link #link}. If they will be large, they get an arena of
+   * their own at once, so that {@link #settle} need not copy them.
+   *
+   * @param bytes about how large they will be
+   */
+  protected OverflowBlocks newBlocks(long bytes) {
+    OverflowBlocks built = new OverflowBlocks(partition, keyEntry);
+    if (bytes > OverflowBlocks.OWN_FROM) {
+      built.build(partition, partition.newArena(), rootBytes());
+      OverflowBlocks.setOwnArena(built.root(), 0, partition.addOwnArena(built.arena()));
+    } else {
+      built.build(partition, partition.arena(), rootBytes());
+    }
+    return built;
+  }
+
+  /**
    * Converts a packed or missing record to the LINKED encoding, pointing it at fully built overflow
    * blocks.
    */
@@ -175,18 +192,14 @@ public abstract class AggregateValue implements Value {
   }
 
   private void moveParts() {
-    OverflowBlocks built = new OverflowBlocks(partition, keyEntry);
+    OverflowBlocks built = newBlocks(overflow.bytes());
+    copyTo(built);
     if (overflow.isOwn()) {
       int own = OverflowBlocks.ownArena(record(), keyEntry.valueOffset);
-      built.build(partition, partition.arena(), rootBytes());
-      copyTo(built);
       putRoot(built);
       partition.dropOwnArena(own);
     } else {
-      built.build(partition, partition.newArena(), rootBytes());
-      copyTo(built);
       freeParts();
-      OverflowBlocks.setOwnArena(built.root(), 0, partition.addOwnArena(built.arena()));
       putRoot(built);
     }
   }

@@ -42,6 +42,25 @@ class CollectionModelTest extends ModelTest {
     assertThat(shard.memory()).isZero();
   }
 
+  private void replaceByCopy() {
+    byte[] name = Bytes.of("copy");
+    Entry copy = new Entry().key(name, 0, name.length, keyspace.seed());
+    if (partition.find(entry.key(key, 0, key.length, keyspace.seed()))) {
+      partition.find(copy);
+      partition.copier().storeCopy(copy, partition, entry, 0);
+      delete(entry);
+      partition.find(copy);
+      partition.find(entry);
+      partition.copier().storeMoved(entry, partition, copy);
+      delete(copy);
+    }
+  }
+
+  private void delete(Entry existing) {
+    assertThat(partition.find(existing)).isTrue();
+    partition.delete(existing);
+  }
+
   /** Grows and shrinks a set in phases, so that it passes through all encodings. */
   @Test
   @Integration
@@ -203,6 +222,7 @@ class CollectionModelTest extends ModelTest {
             assertThat(isNew).isEqualTo(model.put(field, text + "@" + at) == null);
           }
         }
+        replaceByCopy();
         Map<String, String> all = new HashMap<>();
         HashValue hash = hash();
         assertThat(hash.size()).isEqualTo(model.size());

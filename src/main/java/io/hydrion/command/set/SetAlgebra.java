@@ -294,17 +294,16 @@ public final class SetAlgebra {
   /** Computes a set operation into an empty draft. */
   private static SetValue build(Operation operation, List<SetValue> sets, ValueDraft draft) {
     SetValue result = draft.set();
-    ElementVisitor addAbsent = draft.requiringRoom(result::addAbsent);
-    if (operation == Operation.UNION && sets.size() > 1) {
-      sets.getFirst().forEach(addAbsent);
+    if (sets.size() == 1 || (operation == Operation.UNION && !sets.isEmpty())) {
+      result.copyFrom(sets.getFirst());
       sets.stream().skip(1).forEach(set -> set.forEach(draft.requiringRoom(result::add)));
     } else if (isBuilt(operation, sets)) {
-      sets.getFirst().forEach(addAbsent);
+      result.copyFrom(sets.getFirst());
       for (int i = 1; i < sets.size() && !result.isEmpty(); i++) {
         sets.get(i).forEach(result::remove);
       }
     } else {
-      walk(operation, sets, addAbsent);
+      walk(operation, sets, draft.requiringRoom(result::addAbsent));
     }
     return result;
   }

@@ -1,5 +1,7 @@
 package io.hydrion.store.index;
 
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.memory.SlabAllocator.Promise;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.ElementVisitor;
 import io.hydrion.store.Encoding;
@@ -280,11 +282,24 @@ public abstract class CellMap extends AggregateValue {
 
   /** Replaces the record's value with a new hash table, which {@code fill} populates. */
   public final void toTable(Consumer<HashTable> fill) {
-    OverflowBlocks built = new OverflowBlocks(partition, keyEntry);
-    built.build(partition, partition.arena(), rootBytes());
-    HashTable into = new Table(built);
-    fill.accept(into);
+    OverflowBlocks built = newBlocks(0);
+    fill.accept(new Table(built));
     link(built);
+  }
+
+  /**
+   * Makes this value, which has no record, a copy of one with the LINKED encoding.
+   *
+   * @throws NoMemoryException when there is no room for it; nothing has changed then
+   */
+  protected final void copyTable(CellMap from) {
+    long bytes = from.overflow.bytes();
+    try (Promise promise = overflow.slabs().promise(bytes)) {
+      OverflowBlocks built = newBlocks(bytes);
+      from.copyTo(built);
+      link(built);
+      grew(size());
+    }
   }
 
   /** Whether a packed value may have this many cells and bytes. */
@@ -326,8 +341,7 @@ public abstract class CellMap extends AggregateValue {
 
   @Override
   public void copyTo(OverflowBlocks to) {
-    HashTable into = new Table(to);
-    table.forEach((a, at, n) -> copyCell(a, at, n, into));
+    table.copyTo(new Table(to));
     int fields = rootBytes() - OWN_FIELDS;
     Buffers.copy(record(), keyEntry.valueOffset + OWN_FIELDS, to.root(), OWN_FIELDS, fields);
   }

@@ -58,6 +58,9 @@ public abstract class HashTable {
   /** Pages grow in steps of this size, so that they are not copied for every cell. */
   private static final int PAGE_STEP = 64;
 
+  /** The average number of cells for which pages are prepared. Few then get too many. */
+  private static final int PREPARED_CELLS_MAX = SLOTS_MAX * 3 / 4;
+
   private static final int DATA_MAX = 4096;
   private static final int NEAR_MAX = 1024;
 
@@ -535,6 +538,26 @@ public abstract class HashTable {
 
   // ---- growing
 
+  /**
+   * Gives an empty table of block addresses the pages for this many cells, which follow at once.
+   */
+  public void prepareFor(long cells) {
+    assert cellSize != 0 && root() == 0;
+    int bits = 0;
+    while (bits < TOP_BITS && cells >> bits > PREPARED_CELLS_MAX) {
+      bits++;
+    }
+    if (bits > 0) {
+      int slots = roundSlots((int) Math.min(cells >> bits, SLOTS_MAX));
+      int directory = newDirectory(bits);
+      for (int i = 0; i < 1 << bits; i++) {
+        fill(directory, i, 1, newPage(bits, slots, slots * cellSize));
+      }
+      overflowBlocks.putInt(rootField, directory);
+      addPages(1 << bits);
+    }
+  }
+
   /** Descends to the page for a hash, and makes sure that a cell fits there. */
   private void preparePage(long toHash, int bytes) {
     if (root() == 0) {
@@ -879,6 +902,56 @@ public abstract class HashTable {
     ByteBuffer a = overflowBlocks.chunk(child);
     int at = overflowBlocks.offset(child);
     return Blocks.get(a, at) == DIRECTORY ? 1 : 1 << bits - bits(a, at);
+  }
+
+  // ---- copying
+
+  /** Copies the pages to an empty table with the same hash function. No key is hashed again. */
+  void copyTo(HashTable to) {
+    assert cellSize == 0 && to.root() == 0;
+    if (root() != 0) {
+      to.overflowBlocks.putInt(to.rootField, copyBelow(root(), to));
+      to.addPages(pages());
+      to.overflowBlocks.putLong(to.rootField + 8, size());
+    }
+  }
+
+  /** Copies a directory or a page with all that it refers to, and returns the copy's address. */
+  private int copyBelow(int address, HashTable to) {
+    OverflowBlocks blocks = to.overflowBlocks;
+    ByteBuffer a = overflowBlocks.chunk(address);
+    int at = overflowBlocks.offset(address);
+    if (Blocks.get(a, at) == DIRECTORY) {
+      int bits = bits(a, at);
+      int directory = copyBlock(address, HEAD + (4 << bits), HEAD, blocks);
+      for (int i = 0, run; i < 1 << bits; i += run) {
+        int child = addressAt(address, i);
+        run = runOf(child, bits);
+        to.fill(directory, i, run, copyBelow(child, to));
+      }
+      return directory;
+    }
+    int slots = slots(a, at);
+    int copy = copyBlock(address, blockBytes(a, at), dataStart(slots) + dataBytes(a, at), blocks);
+    for (int i = 0, cells = cells(a, at); i < cells; i++) {
+      int cell = dataStart(slots) + cellOffset(a, at, slots, i);
+      long head = Varint.get(a, at + cell);
+      if ((head & 1) != 0) {
+        int field = cell + Varint.size(head);
+        int length = (int) (head >>> 1);
+        int far = copyBlock(Blocks.getInt(a, at + field), length, length, blocks);
+        Blocks.putInt(blocks.chunk(copy), blocks.offset(copy) + field, far);
+      }
+    }
+    return copy;
+  }
+
+  /** Copies the first {@code used} bytes of a block to a new one, and returns its address. */
+  private int copyBlock(int address, int bytes, int used, OverflowBlocks to) {
+    int copy = to.allocate(bytes);
+    ByteBuffer from = overflowBlocks.chunk(address);
+    Buffers.copy(from, overflowBlocks.offset(address), to.chunk(copy), to.offset(copy), used);
+    return copy;
   }
 
   // ---- defragmentation

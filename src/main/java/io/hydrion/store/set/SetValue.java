@@ -4,6 +4,7 @@ import static io.hydrion.config.Directives.SET_MAX_INTSET_ENTRIES;
 import static io.hydrion.config.Directives.SET_MAX_LISTPACK_ENTRIES;
 import static io.hydrion.config.Directives.SET_MAX_LISTPACK_VALUE;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.ElementVisitor;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
@@ -106,6 +107,25 @@ public final class SetValue extends CellMap {
       add(a, off, len);
     } else {
       addCell(a, off, len);
+    }
+  }
+
+  /**
+   * Fills this set, which must be empty and without a record, with the members of another.
+   *
+   * @throws NoMemoryException when there is no room for them
+   */
+  public void copyFrom(SetValue from) {
+    long compactMax = Math.max(packedMax(), owner.limits().get(SET_MAX_INTSET_ENTRIES));
+    if (from.isLinked() && from.size() > compactMax) {
+      copyTable(from);
+    } else {
+      // The members may fit a more compact encoding than they have.
+      from.forEach(
+          (a, at, n) -> {
+            overflow.slabs().requireRoom(n);
+            addAbsent(a, at, n);
+          });
     }
   }
 

@@ -282,6 +282,7 @@ final class LinkedMembers {
   /** Fills this set, which must be empty. */
   void build(long members, ScoredSource source) {
     RankTreeBuilder builder = new RankTreeBuilder(tree, overflow, members);
+    table.prepareFor(members);
     while (source.next()) {
       ByteBuffer a = source.bytes();
       int member = source.offset();

@@ -191,12 +191,12 @@ public final class SortedSetValue extends AggregateValue {
         return;
       }
       if (!keyEntry.exists()) {
-        link(1, new SingleMember(a, off, len, score));
+        link(1, 0, new SingleMember(a, off, len, score));
         grew(1);
         linked.find(a, off, len);
         return;
       }
-      link(count, packedSource());
+      link(count, 0, packedSource());
     }
     settle();
     linked.insert(a, off, len, score);
@@ -260,10 +260,11 @@ public final class SortedSetValue extends AggregateValue {
   /**
    * Builds the LINKED encoding (hash table and tree) from a source of members, replacing any
    * existing value.
+   *
+   * @param bytes about how large it will be, or 0 if that is unknown
    */
-  private void link(long members, ScoredSource source) {
-    OverflowBlocks built = new OverflowBlocks(partition, keyEntry);
-    built.build(partition, partition.arena(), rootBytes());
+  private void link(long members, long bytes, ScoredSource source) {
+    OverflowBlocks built = newBlocks(bytes);
     LinkedMembers into = new LinkedMembers(built, partition.seed());
     into.build(members, source);
     link(built);
@@ -330,9 +331,10 @@ public final class SortedSetValue extends AggregateValue {
       grew(members);
       return;
     }
-    // The members are built in the shared arena, and then copied to their own.
-    try (Promise promise = partition.arena().slabs().promise(2 * (most + members * LINK_BYTES))) {
-      link(members, source);
+    long estimate = most + members * LINK_BYTES;
+    // If the estimate leads to the wrong arena, the members are copied.
+    try (Promise promise = partition.arena().slabs().promise(2 * estimate)) {
+      link(members, estimate, source);
       grew(members);
       settle();
     }
@@ -507,9 +509,13 @@ public final class SortedSetValue extends AggregateValue {
     }
     seek(0);
     do {
-      ByteBuffer a = bytes();
-      visitor.visit(a, offset(), length(), score());
+      visit(visitor, bytes(), at());
     } while (next());
+  }
+
+  private static void visit(MemberVisitor visitor, ByteBuffer a, int at) {
+    visitor.visit(
+        a, ScoredMember.member(a, at), ScoredMember.length(a, at), ScoredMember.score(a, at));
   }
 
   /**
@@ -545,15 +551,7 @@ public final class SortedSetValue extends AggregateValue {
       forEach(visitor);
       return 0;
     }
-    return linked.scan(
-        cursor,
-        count,
-        (a, at) ->
-            visitor.visit(
-                a,
-                ScoredMember.member(a, at),
-                ScoredMember.length(a, at),
-                ScoredMember.score(a, at)));
+    return linked.scan(cursor, count, (a, at) -> visit(visitor, a, at));
   }
 
   // ---- blocks

@@ -141,6 +141,23 @@ class SetsTest extends CommandTest {
   }
 
   @Test
+  void storedUnion_withAnArenaOfItsOwn_outlivesItsSources_andAllMemoryComesBack() {
+    long before = bytesInUse();
+    Set<String> all = new HashSet<>(numbered("m".repeat(1_100), 600));
+    fill("long", all);
+    fill("short", numbered("m", 100));
+    all.addAll(numbered("m", 100));
+    check(700L, "SUNIONSTORE", "set", "short", "long");
+    check(700L, "ZUNIONSTORE", "sorted", "2", "short", "long");
+    check(2L, "DEL", "short", "long");
+    assertThat(new HashSet<>(members("SMEMBERS", "set"))).isEqualTo(all);
+    check(700L, "ZINTERCARD", "2", "set", "sorted");
+    check(700L, "ZINTERCARD", "2", "sorted", "set");
+    check(2L, "DEL", "set", "sorted");
+    assertThat(bytesInUse()).isEqualTo(before);
+  }
+
+  @Test
   @Nightly
   void largeSets_goThroughAllCommands_andAllMemoryComesBack() {
     long before = bytesInUse();

@@ -37,11 +37,16 @@ class HashTableTest extends ModelTest {
     }
   }
 
-  @ParameterizedTest
-  @ValueSource(ints = {1, 9, 20, 34})
-  void hashesWithACommonPrefix_areFoundScannedAndRemoved(int commonBits) {
+  private OverflowBlocks newBlocks() {
     OverflowBlocks blocks = new OverflowBlocks(partition, entry);
     blocks.build(partition, partition.newArena(), OverflowBlocks.ROOT + HashTable.ROOT_BYTES);
+    return blocks;
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 9, 20, 34})
+  void hashesWithACommonPrefix_areFoundCopiedScannedAndRemoved(int commonBits) {
+    OverflowBlocks blocks = newBlocks();
     Table table = new Table(blocks);
     long prefix = random.nextLong() << -commonBits;
     List<Long> hashes =
@@ -57,6 +62,14 @@ class HashTableTest extends ModelTest {
       Buffers.putLong(table.bytes(), table.offset(), hash);
     }
     assertThat(blocks.bytes()).isLessThan(30L * hashes.size());
+    Table copy = new Table(newBlocks());
+    table.copyTo(copy);
+    assertThat(copy.overflowBlocks.bytes()).isEqualTo(blocks.bytes());
+    scanAndRemove(table, hashes);
+    scanAndRemove(copy, hashes);
+  }
+
+  private static void scanAndRemove(Table table, List<Long> hashes) {
     List<Long> scanned = new ArrayList<>();
     long cursor = 0;
     do {
@@ -67,6 +80,6 @@ class HashTableTest extends ModelTest {
       assertThat(table.find(hash)).isTrue();
       table.remove();
     }
-    assertThat(blocks.bytes()).isZero();
+    assertThat(table.overflowBlocks.bytes()).isZero();
   }
 }
