@@ -1,6 +1,7 @@
 package io.hydrion.command;
 
 import io.hydrion.protocol.CommandError;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Glob;
 import java.nio.ByteBuffer;
@@ -13,6 +14,7 @@ public final class MatchPattern {
   private byte[] pattern = Bytes.EMPTY;
   private int offset;
   private int length;
+  private int suffixLength;
   private boolean matchesAll = true;
 
   /** Sets the glob pattern, replacing any earlier one. */
@@ -20,12 +22,21 @@ public final class MatchPattern {
     pattern = a;
     offset = off;
     length = len;
+    suffixLength = Glob.literalSuffixLength(a, off, len);
     matchesAll = len == 1 && a[off] == '*';
   }
 
   /** Whether a string matches; throws a {@link CommandError} if it is too costly to tell. */
   public boolean matches(ByteBuffer a, int off, int len) {
-    return matchesAll || isMatch(Glob.match(pattern, offset, length, a, off, len, false));
+    return matchesAll
+        || (hasSuffix(a, off, len)
+            && isMatch(Glob.match(pattern, offset, length, a, off, len, false)));
+  }
+
+  /** Rules out in one comparison what a match would only find at the string's end. */
+  private boolean hasSuffix(ByteBuffer a, int off, int len) {
+    int n = suffixLength;
+    return n == 0 || (n <= len && Buffers.equal(a, off + len - n, pattern, offset + length - n, n));
   }
 
   /** As {@link #matches(ByteBuffer, int, int)}, for a pattern that is used once. */

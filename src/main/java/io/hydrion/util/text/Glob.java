@@ -228,6 +228,17 @@ public final class Glob {
     return longest;
   }
 
+  /** Returns how many bytes at the end of a pattern stand for themselves. */
+  public static int literalSuffixLength(byte[] pattern, int offset, int length) {
+    int end = offset + length;
+    int start = offset;
+    for (int p = offset, next; p < end; p = next) {
+      next = skipOne(pattern, p, end);
+      start = isSpecial(pattern[p]) ? next : start;
+    }
+    return end - start;
+  }
+
   /** Returns the offset after the pattern's next element. */
   private static int skipOne(byte[] pattern, int p, int end) {
     if (pattern[p] == '[') {

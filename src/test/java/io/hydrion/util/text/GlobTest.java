@@ -83,6 +83,10 @@ class GlobTest {
       boolean expected = text.isEmpty() ? pattern.isEmpty() : naive(pattern, text);
       assertThat(matches(pattern, text)).as("%s on %s", pattern, text).isEqualTo(expected);
       matched += expected ? 1 : 0;
+      if (expected) {
+        int suffix = Glob.literalSuffixLength(Bytes.of(pattern), 0, pattern.length());
+        assertThat(text).as(pattern).endsWith(pattern.substring(pattern.length() - suffix));
+      }
     }
     assertThat(matched).isGreaterThan(1_000);
   }
