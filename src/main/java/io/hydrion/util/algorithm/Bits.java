@@ -3,13 +3,15 @@ package io.hydrion.util.algorithm;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.LongBuffer;
 import java.util.Arrays;
 
 /** Counts, finds and combines bits in ranges of bytes. */
 public final class Bits {
   /*
    * The JIT compiler uses vector instructions only in loops over arrays with one index. So strings
-   * are combined in copies, in pieces that fit in the processor's first cache.
+   * are counted and combined in copies, in pieces that fit in the processor's first cache.
    */
   private static final int PIECE_BYTES = 4096;
 
@@ -27,11 +29,27 @@ public final class Bits {
   public static long count(ByteBuffer a, int from, int to) {
     long count = 0;
     int i = from;
+    if (to - from >= PIECE_BYTES) {
+      LongBuffer words = a.slice(from, to - from).order(ByteOrder.nativeOrder()).asLongBuffer();
+      long[] piece = new long[PIECE_BYTES / Long.BYTES];
+      for (; to - i >= PIECE_BYTES; i += PIECE_BYTES) {
+        words.get(piece);
+        count += count(piece);
+      }
+    }
     for (; i + 8 <= to; i += 8) {
       count += Long.bitCount(Buffers.getLong(a, i));
     }
     for (; i < to; i++) {
       count += Integer.bitCount(Buffers.get(a, i) & 0xff);
+    }
+    return count;
+  }
+
+  private static int count(long[] words) {
+    int count = 0;
+    for (long word : words) {
+      count += Long.bitCount(word);
     }
     return count;
   }

@@ -80,7 +80,11 @@ public final class SparseRegisters {
 
   /** The number of registers covered by the run at a buffer offset. */
   private static int span(ByteBuffer a, int at, int end) {
-    int run = Buffers.get(a, at);
+    return span(Buffers.get(a, at), a, at, end);
+  }
+
+  /** The same, when the run's first byte has been read. */
+  private static int span(int run, ByteBuffer a, int at, int end) {
     if (isValue(run)) {
       return (run & 3) + 1;
     }
@@ -261,15 +265,17 @@ public final class SparseRegisters {
    */
   static boolean merge(byte[] registers, ByteBuffer a, int from, int end) {
     int index = 0;
-    for (int at = from; at < end; at += width(Buffers.get(a, at))) {
-      int span = span(a, at, end);
+    for (int at = from, run; at < end; at += width(run)) {
+      run = Buffers.get(a, at);
+      int span = span(run, a, at, end);
       if (index + span > HyperLogLog.REGISTERS) {
         return false;
       }
-      int value = value(Buffers.get(a, at));
-      if (value > 0) {
-        for (int i = index; i < index + span; i++) {
-          registers[i] = (byte) Math.max(registers[i], value);
+      if (isValue(run)) {
+        // Nearly all such runs have one register, and entering a loop would cost more than it.
+        registers[index] = (byte) Math.max(registers[index], value(run));
+        for (int i = index + 1; i < index + span; i++) {
+          registers[i] = (byte) Math.max(registers[i], value(run));
         }
       }
       index += span;
@@ -280,12 +286,13 @@ public final class SparseRegisters {
   /** Counts registers by value; returns false when the runs have the wrong total length. */
   static boolean count(int[] counts, ByteBuffer a, int from, int end) {
     int index = 0;
-    for (int at = from; at < end; at += width(Buffers.get(a, at))) {
-      int span = span(a, at, end);
+    for (int at = from, run; at < end; at += width(run)) {
+      run = Buffers.get(a, at);
+      int span = span(run, a, at, end);
       if (index + span > HyperLogLog.REGISTERS) {
         return false;
       }
-      counts[value(Buffers.get(a, at))] += span;
+      counts[value(run)] += span;
       index += span;
     }
     return index == HyperLogLog.REGISTERS;
