@@ -80,6 +80,19 @@ final class GraphWalk {
   }
 
   /**
+   * Scans all nodes, for a filter that costs more than a distance: it is asked only about nodes
+   * that are near enough.
+   */
+  void scanByDistance(IntPredicate accepts, Candidates found) {
+    for (int slot = 0, size = nodes.size(); slot < size; slot++) {
+      float distance = distance(nodes.vector(slot));
+      if (found.admits(distance) && accepts.test(slot)) {
+        found.add(distance, slot);
+      }
+    }
+  }
+
+  /**
    * Searches the graph, unless scanning the nodes that pass the filter is cheaper. This may only
    * become clear during the search, if such nodes are rare or far from the query.
    *

@@ -70,7 +70,7 @@ public final class VectorSetView implements ObjectValue, AutoCloseable {
       long matches = filter == null ? size : estimate(accepts);
       if (!walk.search(nodes.entry(), accepts, matches, question.count, found)) {
         found = new Candidates(question.count);
-        walk.scan(0, size, accepts, found);
+        walk.scanByDistance(accepts, found);
       }
     }
     return Arrays.stream(found.sorted())
