@@ -2,8 +2,8 @@ package io.hydrion.execution.change;
 
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
+import java.util.Arrays;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -20,12 +20,20 @@ public final class KeyListeners implements KeyListener {
    * holds.
    */
   public synchronized void add(KeyListener listener) {
-    listeners =
-        Stream.concat(Stream.of(listeners), Stream.of(listener)).toArray(KeyListener[]::new);
+    KeyListener[] more = Arrays.copyOf(listeners, listeners.length + 1);
+    more[listeners.length] = listener;
+    listeners = more;
   }
 
   public synchronized void remove(KeyListener listener) {
-    listeners = Stream.of(listeners).filter(each -> each != listener).toArray(KeyListener[]::new);
+    KeyListener[] kept = new KeyListener[listeners.length];
+    int count = 0;
+    for (KeyListener each : listeners) {
+      if (each != listener) {
+        kept[count++] = each;
+      }
+    }
+    listeners = Arrays.copyOf(kept, count);
   }
 
   /** Whether there is any listener. */

@@ -54,6 +54,9 @@ public final class JsonNumbers {
   }
 
   static Json ofInteger(BigInteger value) {
+    if (value.bitLength() < Long.SIZE) {
+      return Json.of(value.longValue()); // BigInteger is slow to print
+    }
     return isExact(value) ? FlatJson.ascii(value.toString()) : ofDouble(value.doubleValue());
   }
 
