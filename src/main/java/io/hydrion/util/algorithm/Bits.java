@@ -9,47 +9,45 @@ import java.util.Arrays;
 
 /** Counts, finds and combines bits in ranges of bytes. */
 public final class Bits {
-  /*
-   * The JIT compiler uses vector instructions only in loops over arrays with one index. So strings
-   * are counted and combined in copies, in pieces that fit in the processor's first cache.
-   */
-  private static final int PIECE_BYTES = 4096;
-
   /** The bitwise operations on two strings. */
   public enum Operator {
-    AND,
-    OR,
-    XOR,
-    AND_NOT
+    AND(0, 0, -1),
+    OR(-1, -1, -1),
+    XOR(-1, -1, 0),
+    AND_NOT(-1, 0, -1);
+
+    // Masks that select the terms of the algebraic normal form, so that no loop has a branch.
+    private final long left;
+    private final long right;
+    private final long both;
+
+    Operator(long left, long right, long both) {
+      this.left = left;
+      this.right = right;
+      this.both = both;
+    }
+
+    private long apply(long x, long y) {
+      return (x & left) ^ (y & right) ^ (x & y & both);
+    }
   }
 
   private Bits() {}
 
-  /** Counts the bits that are set in a range of bytes. */
-  public static long count(ByteBuffer a, int from, int to) {
-    long count = 0;
-    int i = from;
-    if (to - from >= PIECE_BYTES) {
-      LongBuffer words = a.slice(from, to - from).order(ByteOrder.nativeOrder()).asLongBuffer();
-      long[] piece = new long[PIECE_BYTES / Long.BYTES];
-      for (; to - i >= PIECE_BYTES; i += PIECE_BYTES) {
-        words.get(piece);
-        count += count(piece);
-      }
-    }
-    for (; i + 8 <= to; i += 8) {
-      count += Long.bitCount(Buffers.getLong(a, i));
-    }
-    for (; i < to; i++) {
-      count += Integer.bitCount(Buffers.get(a, i) & 0xff);
-    }
-    return count;
+  /** The whole words of a range. A loop over this view has its bounds checked only once. */
+  private static LongBuffer words(ByteBuffer a, int off, int len) {
+    return a.slice(off, len).order(ByteOrder.LITTLE_ENDIAN).asLongBuffer();
   }
 
-  private static int count(long[] words) {
-    int count = 0;
-    for (long word : words) {
-      count += Long.bitCount(word);
+  /** Counts the bits that are set in a range of bytes. */
+  public static long count(ByteBuffer a, int from, int to) {
+    LongBuffer words = words(a, from, to - from);
+    long count = 0;
+    for (int i = 0, n = words.limit(); i < n; i++) {
+      count += Long.bitCount(words.get(i));
+    }
+    for (int i = from + 8 * words.limit(); i < to; i++) {
+      count += Integer.bitCount(Buffers.get(a, i) & 0xff);
     }
     return count;
   }
@@ -117,42 +115,15 @@ public final class Bits {
 
   /** Combines all of {@code into} with a range, which is padded with zeros if it is shorter. */
   public static void combine(Operator operator, byte[] into, ByteBuffer with, int off, int len) {
-    byte[] left = new byte[Math.min(len, PIECE_BYTES)];
-    byte[] right = new byte[left.length];
-    for (int at = 0, n; at < len; at += n) {
-      n = Math.min(len - at, PIECE_BYTES);
-      System.arraycopy(into, at, left, 0, n);
-      Buffers.copy(with, off + at, right, 0, n);
-      combine(operator, left, right, n);
-      System.arraycopy(left, 0, into, at, n);
+    LongBuffer words = words(with, off, len);
+    for (int i = 0, n = words.limit(); i < n; i++) {
+      Bytes.putLong(into, 8 * i, operator.apply(Bytes.getLong(into, 8 * i), words.get(i)));
+    }
+    for (int i = len & -8; i < len; i++) {
+      into[i] = (byte) operator.apply(into[i], Buffers.get(with, off + i));
     }
     if (operator == Operator.AND) {
       Arrays.fill(into, len, into.length, (byte) 0);
-    }
-  }
-
-  private static void combine(Operator operator, byte[] left, byte[] right, int n) {
-    switch (operator) {
-      case AND -> {
-        for (int i = 0; i < n; i++) {
-          left[i] &= right[i];
-        }
-      }
-      case OR -> {
-        for (int i = 0; i < n; i++) {
-          left[i] |= right[i];
-        }
-      }
-      case XOR -> {
-        for (int i = 0; i < n; i++) {
-          left[i] ^= right[i];
-        }
-      }
-      case AND_NOT -> {
-        for (int i = 0; i < n; i++) {
-          left[i] &= (byte) ~right[i];
-        }
-      }
     }
   }
 

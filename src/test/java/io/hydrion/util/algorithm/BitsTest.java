@@ -29,7 +29,7 @@ class BitsTest {
   @Test
   void countAndFind_randomRanges_asBitByBit() {
     for (int round = 0; round < 5000; round++) {
-      byte[] a = bytes(2 + random.nextInt(round % 100 == 0 ? 50_000 : 60));
+      byte[] a = bytes(2 + random.nextInt(60));
       int off = random.nextInt(a.length);
       int bits = (a.length - off) * 8;
       int first = random.nextInt(bits);
