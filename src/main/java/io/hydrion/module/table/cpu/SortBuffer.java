@@ -13,11 +13,15 @@ import java.util.List;
 
 /**
  * Buffers rows for sorting, with the sort keys after their columns. If only the first rows are
- * needed, the rest are discarded periodically.
+ * needed, the rest are discarded periodically. The last one kept is then the cutoff: a new row
+ * whose first key comes after it is not buffered.
  */
 final class SortBuffer implements Stage {
   /** Rows are discarded once there are this many beyond those needed. */
   private static final int SLACK = 32 * Scratch.ROWS;
+
+  /** The same until there is a cutoff. */
+  private static final int FIRST_SLACK = Scratch.ROWS / 2;
 
   /** Wide rows are discarded earlier, once the buffer takes this many bytes. */
   private static final int SLACK_BYTES = 2 << 20;
@@ -28,6 +32,7 @@ final class SortBuffer implements Stage {
   private final QueryWorker worker;
   private final long wanted;
   private DataChunk rows;
+  private boolean hasCutoff;
 
   SortBuffer(List<Field> columns, List<SortKey> by, long wanted, QueryWorker worker) {
     this.by = by;
@@ -50,17 +55,52 @@ final class SortBuffer implements Stage {
   @Override
   public void accept(Batch batch) {
     int columns = fields.size() - keys.length;
-    rows.append(
+    Batch keyed =
         new Batch(batch.size(), fields.size(), batch.scratch()) {
           @Override
           protected Vector load(int column) {
             return column < columns ? batch.column(column) : keys[column - columns].evaluate(batch);
           }
-        });
+
+          @Override
+          protected Vector load(int column, int[] some, int n) {
+            return column < columns ? batch.gather(column, some, n) : super.load(column, some, n);
+          }
+        };
+    if (hasCutoff) {
+      int[] selected = batch.scratch().ints();
+      int n = selectUpToCutoff(keyed.column(columns), batch.size(), selected);
+      if (n == 0) {
+        return;
+      }
+      keyed = keyed.select(selected, n);
+    }
+    rows.append(keyed);
+    int slack = hasCutoff ? SLACK : FIRST_SLACK;
     if (rows.size() / 2 >= wanted
-        && (rows.size() - SLACK >= wanted || rows.memoryBytes() > SLACK_BYTES)) {
+        && (rows.size() - slack >= wanted || rows.memoryBytes() > SLACK_BYTES)) {
       prune();
     }
+  }
+
+  /** Writes the rows whose first key does not come after the cutoff's, and returns their count. */
+  private int selectUpToCutoff(Vector values, int size, int[] to) {
+    Vector kept = rows.vectors()[fields.size() - keys.length];
+    int cutoff = (int) wanted - 1;
+    boolean isCutoffNull = kept.isNull(cutoff);
+    boolean nullsFirst = by.getFirst().nullsFirst();
+    int direction = by.getFirst().descending() ? -1 : 1;
+    int n = 0;
+    for (int row = 0; row < size; row++) {
+      boolean isNull = values.isNull(row);
+      boolean stays =
+          isNull || isCutoffNull
+              ? isNull == isCutoffNull || isNull == nullsFirst
+              : direction * values.compare(row, kept, cutoff) <= 0;
+      to[n] = row;
+      n += stays ? 1 : 0;
+    }
+    return n;
   }
 
   private void prune() {
@@ -72,6 +112,7 @@ final class SortBuffer implements Stage {
     memory.release(4L * order.length);
     rows.release();
     rows = kept;
+    hasCutoff = wanted > 0 && keys.length > 0;
   }
 
   /** Returns the sort order of rows whose last columns are the sort keys. */

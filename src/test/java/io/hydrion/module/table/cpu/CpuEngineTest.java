@@ -10,6 +10,7 @@ import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
+import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expressions;
@@ -213,6 +214,30 @@ class CpuEngineTest {
     long rows = 3L * RowGroup.ROWS;
     assertThat(PlanTest.rows(CpuEngine.execute(new Limit(last, 1, 1), Query.unlimited())))
         .containsExactly(List.of(rows - 2, (rows - 2) % 10));
+  }
+
+  @Test
+  void limitOfASort_isTheStartOfTheWholeOrder_withNullsAndTies() {
+    Schema schema =
+        Schema.builder()
+            .column("id", Type.I64)
+            .nullable("firstAreNull", Type.I64)
+            .nullable("lastAreNull", Type.F64)
+            .build();
+    Rows rows = new Rows(schema);
+    int size = 2 * Scratch.ROWS + 100;
+    for (long i = 0; i < size; i++) {
+      long key = i * 37 % 101;
+      rows.add(i, i < Scratch.ROWS ? null : key, i < size - 5 ? (Double) (key / 2.0) : null);
+    }
+    Plan scan = new Scan("t", Table.empty(schema).with(rows));
+    for (int i = 0; i < 8; i++) {
+      Expression first = scan.column(i < 4 ? "firstAreNull" : "lastAreNull");
+      SortKey key = new SortKey(first, (i & 1) != 0, (i & 2) != 0);
+      Plan sorted = new Sort(scan, List.of(key, SortKey.descending(scan.column("id"))));
+      assertThat(PlanTest.rows(CpuEngine.execute(new Limit(sorted, 3, 50), Query.unlimited())))
+          .isEqualTo(PlanTest.rows(CpuEngine.execute(sorted, Query.unlimited())).subList(3, 53));
+    }
   }
 
   @Test
