@@ -130,10 +130,16 @@ final class TextCall extends Evaluator {
 
   /** Converts case one character at a time, without context-sensitive rules, as PostgreSQL does. */
   private byte[] changeCase(byte[] a, int off, int len) {
-    String text = new String(a, off, len, StandardCharsets.UTF_8);
-    if (text.length() == len) { // pure ASCII: the JDK's case conversion is faster
-      return Bytes.utf8(function == Function.LOWER ? Bytes.lower(text) : Bytes.upper(text));
+    byte[] ascii = new byte[len];
+    int first = function == Function.LOWER ? 'A' : 'a';
+    int done = 0;
+    for (int c; done < len && (c = a[off + done]) >= 0; done++) {
+      ascii[done] = (byte) (c >= first && c <= first + 'z' - 'a' ? c ^ ('a' - 'A') : c);
     }
+    if (done == len) {
+      return ascii;
+    }
+    String text = new String(a, off, len, StandardCharsets.UTF_8);
     StringBuilder changed = new StringBuilder(text.length());
     text.codePoints()
         .map(c -> function == Function.LOWER ? Character.toLowerCase(c) : Character.toUpperCase(c))
@@ -229,21 +235,16 @@ final class TextCall extends Evaluator {
       }
       hits++;
     }
-    long length = len + (long) hits * (by.length - wanted.length);
-    check(length);
-    byte[] all = Heap.newBytes((int) length);
+    check(len + (long) hits * (by.length - wanted.length));
+    to.append(a, off, 0);
     int from = off;
-    int written = 0;
     for (int i = 0; i < hits; i++) {
       int at = TextSearch.indexOf(a, from, end, wanted);
-      System.arraycopy(a, from, all, written, at - from);
-      written += at - from;
-      System.arraycopy(by, 0, all, written, by.length);
-      written += by.length;
+      to.extendLast(a, from, at - from);
+      to.extendLast(by, 0, by.length);
       from = at + wanted.length;
     }
-    System.arraycopy(a, from, all, written, end - from);
-    to.append(all, 0, all.length);
+    to.extendLast(a, from, end - from);
   }
 
   static void check(long length) {
