@@ -1,5 +1,6 @@
 package io.hydrion.util.io;
 
+import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -9,8 +10,6 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketAddress;
 import java.net.UnknownHostException;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** The real network: blocking TCP sockets, used by virtual threads. */
@@ -86,7 +85,7 @@ public final class SocketNetwork implements Network {
     private final Socket socket;
     private final InputStream in;
     private final OutputStream out;
-    private final int timeoutMillis;
+    private final WriteTimeout timeout;
     private final boolean isEncrypted;
 
     /**
@@ -98,7 +97,7 @@ public final class SocketNetwork implements Network {
       this.socket = socket;
       in = data.getInputStream();
       out = data.getOutputStream();
-      this.timeoutMillis = timeoutMillis;
+      timeout = new WriteTimeout(Clock.system(), timeoutMillis, this::close);
       isEncrypted = !data.equals(socket);
     }
 
@@ -110,22 +109,12 @@ public final class SocketNetwork implements Network {
     @Override
     public void write(byte[] a, int off, int len) throws IOException {
       for (int at = off; at < off + len; at += CHUNK) {
-        // A blocking socket has a timeout for reads only, so a slow write is ended by closing the
-        // socket.
-        CompletableFuture<Void> written = new CompletableFuture<>();
-        written
-            .orTimeout(timeoutMillis, TimeUnit.MILLISECONDS)
-            .whenComplete((done, late) -> closeIf(late != null));
-        out.write(a, at, Math.min(CHUNK, off + len - at));
-        if (!written.complete(null)) {
-          throw new IOException("timeout");
+        timeout.beginWrite();
+        try {
+          out.write(a, at, Math.min(CHUNK, off + len - at));
+        } finally {
+          timeout.endWrite();
         }
-      }
-    }
-
-    private void closeIf(boolean late) {
-      if (late) {
-        close();
       }
     }
 
@@ -151,6 +140,7 @@ public final class SocketNetwork implements Network {
 
     @Override
     public void close() {
+      timeout.close();
       try {
         socket.close();
       } catch (IOException e) {

@@ -111,7 +111,8 @@ public record FileLoad(
                   ? files.open(file)
                   : files.copy(Files.newInputStream(file));
       for (Column column : upload.run(source, options.get(), mode).columns()) {
-        out.printf("%-30s %s%n", Printable.line(column.name()), column.type());
+        // printf would write each space by itself.
+        out.println(String.format("%-30s %s", Printable.line(column.name()), column.type()));
       }
       out.println(upload.rows() + " rows loaded into " + name);
       upload.notes().forEach(note -> out.println(Printable.line(note)));
