@@ -131,8 +131,7 @@ public final class Commands {
             new ConnectionCommands(
                     engine.context,
                     engine.replication,
-                    engine.transactions,
-                    engine.modules::resetClient,
+                    engine.clients,
                     engine.admission,
                     engine::cluster)
                 .table(),

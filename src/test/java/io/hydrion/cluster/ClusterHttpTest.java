@@ -18,15 +18,28 @@ class ClusterHttpTest extends TwoNodes {
   }
 
   private String post(String path, String body) {
-    URI uri = URI.create("http://127.0.0.1:" + first.httpPort() + path);
     try (HttpClient http = HttpClient.newHttpClient()) {
-      HttpRequest request = HttpRequest.newBuilder(uri).POST(BodyPublishers.ofString(body)).build();
-      return http.sendAsync(request, BodyHandlers.ofString()).join().body();
+      return post(http, path, body);
     }
+  }
+
+  private String post(HttpClient http, String path, String body) {
+    URI uri = URI.create("http://127.0.0.1:" + first.httpPort() + path);
+    HttpRequest request = HttpRequest.newBuilder(uri).POST(BodyPublishers.ofString(body)).build();
+    return http.sendAsync(request, BodyHandlers.ofString()).join().body();
   }
 
   private long popped(String path, String body) {
     return post(path, body).chars().filter(c -> c == '<').count();
+  }
+
+  @Test
+  void watchOnAnotherNode_endsWithItsRequest() {
+    try (HttpClient http = HttpClient.newHttpClient()) {
+      assertThat(post(http, "/watch/a", "")).isEqualTo("{\"result\":\"OK\"}");
+      second.client().call("INCR", "a");
+      assertThat(post(http, "/multi-exec", "[[\"INCR\",\"a\"]]")).isEqualTo("[{\"result\":2}]");
+    }
   }
 
   @Test

@@ -11,9 +11,8 @@ import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.Transactions;
+import io.hydrion.execution.dispatch.ClientLifecycle;
 import io.hydrion.execution.session.AdmissionControl;
-import io.hydrion.execution.session.ClusterState;
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
@@ -28,7 +27,6 @@ import io.hydrion.security.limits.Logins;
 import io.hydrion.util.Version;
 import io.hydrion.util.text.ConfigText;
 import java.util.List;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -36,23 +34,20 @@ import org.jspecify.annotations.Nullable;
 public final class ConnectionCommands {
   private final ServerContext context;
   private final Replication replication;
-  private final Transactions transactions;
-  private final Consumer<Session> onReset;
+  private final ClientLifecycle clients;
   private final AdmissionControl admission;
   private final Supplier<@Nullable Cluster> cluster;
 
   public ConnectionCommands(
       ServerContext context,
       Replication replication,
-      Transactions transactions,
-      Consumer<Session> onReset,
+      ClientLifecycle clients,
       AdmissionControl admission,
       Supplier<@Nullable Cluster> cluster) {
     this.cluster = cluster;
     this.context = context;
     this.replication = replication;
-    this.transactions = transactions;
-    this.onReset = onReset;
+    this.clients = clients;
     this.admission = admission;
   }
 
@@ -338,28 +333,11 @@ public final class ConnectionCommands {
   }
 
   private void reset(Request request, RespWriter out) {
-    Session session = request.session();
-    context.telemetry().monitors().remove(session);
-    transactions.discard(session);
-    context.pubSub().forget(session);
-    onReset.accept(session);
-    context.tracking().disable(session);
-    session.selectDatabase(0);
+    clients.reset(request.session());
     request.db().select(0);
-    session.setResp3(false);
-    out.setResp3(false);
     Authorization.leaveUser(request);
-    admission.begin(session);
-    session.labels().setName("");
-    session.modes().isNoEvict = false;
-    session.modes().isNoTouch = false;
-    session.modes().isImportSource = false;
-    request.worker().context().clientMemory().setRestoring(session, false);
-    session.cluster().setReadsFromReplicas(false);
-    session.cluster().setAcks(ClusterState.Acks.DEFAULT);
-    session.fieldsets().clear();
-    session.setExpectsDebugger(false);
-    session.replies().replyOn();
+    admission.begin(request.session());
+    out.setResp3(false);
     out.setMuted(false);
     out.simple("RESET");
   }

@@ -8,7 +8,7 @@ import io.hydrion.execution.session.Departure;
 import io.hydrion.execution.session.Session;
 import java.util.function.Consumer;
 
-/** Removes what the parts of a server hold for a client when it leaves. Thread-safe. */
+/** Removes what the parts of a server hold for a client when it leaves or is reset. Thread-safe. */
 public final class ClientLifecycle {
   private final ServerContext context;
   private final CommandExecutor executor;
@@ -57,6 +57,35 @@ public final class ClientLifecycle {
     context.pubSub().forget(session);
     resetModules.accept(session);
     context.telemetry().monitors().remove(session);
+  }
+
+  /**
+   * Undoes what commands have changed about a client, except its login. RESET does that, and so
+   * does the end of each HTTP request. Call it on the client's thread.
+   */
+  public void reset(Session session) {
+    // These two take a lock that all clients share.
+    if (session.modes().isMonitor) {
+      context.telemetry().monitors().remove(session);
+    }
+    if (session.tracking() != null) {
+      context.tracking().disable(session);
+    }
+    transactions.discard(session);
+    context.pubSub().forget(session);
+    resetModules.accept(session);
+    session.selectDatabase(0);
+    session.setResp3(false);
+    session.labels().setName("");
+    session.modes().isNoEvict = false;
+    session.modes().isNoTouch = false;
+    session.modes().isImportSource = false;
+    context.clientMemory().setRestoring(session, false);
+    session.cluster().setReadsFromReplicas(false);
+    session.cluster().setAcks(ClusterState.Acks.DEFAULT);
+    session.fieldsets().clear();
+    session.setExpectsDebugger(false);
+    session.replies().replyOn();
   }
 
   /** Closes a client's connection at once, whatever it is doing (CLIENT KILL). */

@@ -32,6 +32,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -109,6 +110,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
   private boolean countsUndelivered;
   private long outputBytes;
   private volatile long reportedOutput;
+  private final AtomicLong sentBytes = new AtomicLong();
 
   /** The input bytes charged for the request line and headers of the current HTTP/1 request. */
   private long headBytes;
@@ -138,6 +140,11 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     @Override
     public long pendingBytes() {
       return reportedOutput;
+    }
+
+    @Override
+    public long sentBytes() {
+      return sentBytes.get();
     }
 
     @Override
@@ -436,6 +443,13 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
   /** Records that the given number of bytes of a large request body have arrived. */
   void received(int bytes) {
     account.buffers().receivedBytes += bytes;
+  }
+
+  /**
+   * Records bytes that are passed to the socket, so that a long download is not taken for a stall.
+   */
+  void sent(int bytes) {
+    sentBytes.addAndGet(bytes);
   }
 
   /**

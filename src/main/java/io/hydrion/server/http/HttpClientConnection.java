@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.session.Departure;
+import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.security.audit.Actor;
 import io.hydrion.security.audit.RequestIds;
@@ -17,6 +18,7 @@ import io.hydrion.server.vertx.HalfClosedEpoll;
 import io.hydrion.server.vertx.VertxInternals;
 import io.hydrion.util.ThreadConfinement;
 import io.hydrion.util.io.Addresses;
+import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelDuplexHandler;
@@ -51,18 +53,20 @@ import org.jspecify.annotations.Nullable;
  * The TCP connection of an HTTP client, from the moment it is accepted: the sessions that run its
  * commands, and the time it may take to send a request. Belongs to its event loop.
  */
-public final class HttpClientConnection extends ChannelDuplexHandler
-    implements LocalConnection.User {
+public final class HttpClientConnection extends ChannelDuplexHandler {
   /*
    * A connection counts as a client, so it has a session from the start. HTTP/2 requests run
    * concurrently; each that finds no idle session gets another one. Requests must not affect each
-   * other, so a session that a command has changed, by SELECT for example, is not used again.
+   * other, so a session is reset after each one.
    */
   /** How long a refused client may keep sending before its connection is closed. */
   private static final long LINGER_MILLIS = 2000;
 
   /** How often to check whether a half-closed client has been sent its responses. */
   private static final long ANSWER_CHECK_MILLIS = 10;
+
+  /** How long the additional sessions of concurrent requests are kept for later ones. */
+  private static final long SPARE_MILLIS = 500;
 
   private final Backend backend;
   private final ThreadConfinement confinement = new ThreadConfinement();
@@ -84,6 +88,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   private String name = "";
   private boolean isRefused;
   private boolean hasEndedInput;
+  private boolean isClosingSpares;
   private int requests;
   private volatile boolean hasRequests;
 
@@ -291,6 +296,9 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     if (requests == 0 && memory != null && memory.hasOpenStreams()) {
       waitingSinceNanos = System.nanoTime();
     }
+    if (memory != null && message instanceof ByteBuf bytes) {
+      memory.sent(bytes.readableBytes());
+    }
     ctx.write(message, promise);
   }
 
@@ -385,6 +393,8 @@ public final class HttpClientConnection extends ChannelDuplexHandler
       memory().idle(request);
       hasRequests = false;
       waitingSinceNanos = System.nanoTime();
+    } else if (request.version() == HttpVersion.HTTP_2) {
+      bodyReceived(); // its body may be incomplete, but the other requests must not time out
     }
   }
 
@@ -424,7 +434,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   }
 
   private void applyName(LocalConnection session) {
-    session.session().labels().setInitialName(name);
+    session.session().labels().setName(name);
   }
 
   /** The client's IP address. */
@@ -471,9 +481,13 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     if (!busy.remove(session)) {
       return; // the session was already closed with the connection
     }
-    if (isReusable && session.session().isPristine() && requireNonNull(channel).isActive()) {
+    if (isReusable && isOrdinary(session.session()) && requireNonNull(channel).isActive()) {
+      backend.clients().reset(session.session());
+      session.session().labels().setLibraryName("");
+      session.session().labels().setLibraryVersion("");
       applyName(session);
       idle.push(session);
+      closeSparesLater();
     } else {
       // Closing takes effect later, but the session must not count beside the one that replaces it.
       // One that waits counts until its command has ended.
@@ -484,13 +498,36 @@ public final class HttpClientConnection extends ChannelDuplexHandler
       if (idle.isEmpty() && busy.isEmpty() && requireNonNull(channel).isActive()) {
         // Replace the connection's last session, so that the open connection still counts towards
         // maxclients.
-        idle.push(newSession(this));
+        idle.push(newSession());
       }
     }
   }
 
+  private static boolean isOrdinary(Session session) {
+    return session.isRunnable()
+        && session.isAuthenticated()
+        && session.peer() == Session.Peer.CLIENT;
+  }
+
+  /** Spare sessions count towards maxclients, and their idle timeout would close the connection. */
+  private void closeSparesLater() {
+    if (idle.size() > 1 && !isClosingSpares) {
+      isClosingSpares = true;
+      requireNonNull(context)
+          .executor()
+          .schedule(this::closeSpares, SPARE_MILLIS, TimeUnit.MILLISECONDS);
+    }
+  }
+
+  private void closeSpares() {
+    isClosingSpares = false;
+    while (idle.size() > 1) {
+      idle.removeLast().close();
+    }
+  }
+
   private @Nullable String admit() {
-    return admit(() -> idle.add(newSession(this)));
+    return admit(() -> idle.add(newSession()));
   }
 
   private @Nullable String admit(Runnable begin) {
@@ -509,6 +546,13 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     return session[0];
   }
 
+  private LocalConnection newSession() {
+    Owner owner = new Owner();
+    LocalConnection session = newSession(owner);
+    owner.session = session.session();
+    return session;
+  }
+
   private LocalConnection newSession(LocalConnection.User user) {
     SessionAddresses from = requireNonNull(addresses);
     LocalConnection session =
@@ -525,25 +569,44 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     return session;
   }
 
-  @Override
-  public boolean isBusy() {
-    return hasRequests;
-  }
+  /** This connection as the owner of one session. */
+  private final class Owner implements LocalConnection.User {
+    private volatile @Nullable Session session;
 
-  @Override
-  public boolean isCutOff() {
-    return memory != null && memory.isCutOff();
+    @Override
+    public boolean isBusy() {
+      return hasRequests;
+    }
+
+    @Override
+    public boolean isCutOff() {
+      return memory != null && memory.isCutOff();
+    }
+
+    /** Discards pushed messages, which a plain HTTP response cannot carry. */
+    @Override
+    public void send(byte[] messages) {}
+
+    @Override
+    public void closed() {
+      closeWith(session);
+    }
   }
 
   /**
-   * Discards pushed messages, which a plain HTTP response cannot carry. A command that subscribes
-   * is rejected after it has run.
+   * Closes the connection because one of its sessions has been closed, unless that session's
+   * request was cancelled: the other HTTP/2 requests must still get their responses. Any thread may
+   * call it.
+   *
+   * @param closed null if the session is still being created
    */
-  @Override
-  public void send(byte[] messages) {}
+  public void closeWith(@Nullable Session closed) {
+    if (closed == null || closed.departure() != Departure.DISCONNECT) {
+      closed();
+    }
+  }
 
   /** Closes the connection at once: Vert.x would first send what the client may never read. */
-  @Override
   public void closed() {
     requireNonNull(context).close();
   }

@@ -2,6 +2,7 @@ package io.hydrion.server.http.routes;
 
 import io.hydrion.server.http.OutputBuffer;
 import io.hydrion.util.Bytes;
+import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
 /**
@@ -74,7 +75,7 @@ final class JsonReplyWriter {
   /** The text of the next reply, which is a one-line error. */
   String error() {
     int start = at + 1;
-    return Bytes.string(replies, start, line() - start);
+    return new String(replies, start, line() - start, StandardCharsets.UTF_8);
   }
 
   /** Writes the next reply as a bare JSON value. Nested arrays are handled without recursion. */

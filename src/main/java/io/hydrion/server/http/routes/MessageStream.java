@@ -122,7 +122,7 @@ final class MessageStream implements LocalConnection.User {
 
   @Override
   public void closed() {
-    connection.closed();
+    connection.closeWith(session == null ? null : session.session());
   }
 
   /**

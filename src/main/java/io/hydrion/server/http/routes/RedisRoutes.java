@@ -1,19 +1,21 @@
 package io.hydrion.server.http.routes;
 
 import static io.hydrion.server.http.routes.RefusedCommands.NOT_ONE_REPLY_EACH;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.http.OutputBuffer;
 import io.hydrion.server.http.PathCommand;
 import io.hydrion.server.http.Routes;
+import io.netty.handler.codec.http.QueryStringDecoder;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
 import java.nio.ByteBuffer;
-import java.util.Map;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -74,13 +76,11 @@ public final class RedisRoutes implements Routes {
     exchange.borrowBody(
         body -> {
           OutputBuffer command = PathCommand.parse(request.path(), request.query(), body);
-          // Vert.x ignores the case of names, but STORE is an option of commands such as SORT.
+          // Vert.x ignores the case of names, but STORE is an option of commands such as SORT. It
+          // also stops after 1,024 parameters.
           String store =
-              request.params().entries().stream()
-                  .filter(parameter -> parameter.getKey().equals("store"))
-                  .map(Map.Entry::getValue)
-                  .findFirst()
-                  .orElse(null);
+              new QueryStringDecoder(request.uri(), UTF_8, true, Integer.MAX_VALUE)
+                  .parameters().getOrDefault("store", List.of()).stream().findFirst().orElse(null);
           StoreRoutes.inStore(exchange, store, () -> runOne(exchange, command));
         });
   }

@@ -4,8 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.server.http.HttpServerFixture;
+import io.hydrion.testing.RawHttp2;
 import io.hydrion.testing.VertxClient;
 import io.vertx.core.http.HttpVersion;
+import java.net.Socket;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
@@ -74,8 +76,14 @@ class RedisRoutesTest {
   }
 
   @Test
+  void storeBehindManyParameters_isSelected() {
+    assertThat(HTTP.post("/rpush/list?" + "a&".repeat(1100) + "store=3", "")).startsWith("200 ");
+    assertThat(HTTP.get("/llen/list?store=3")).isEqualTo("200 {\"result\":1100}");
+  }
+
+  @Test
   void connectionCommands_areRefused_beforeAnythingRuns() {
-    for (String name : List.of("exec", "DISCARD", "Reset", "QUIT", "SYNC", "POST")) {
+    for (String name : List.of("exec", "DISCARD", "Reset", "QUIT", "SYNC", "POST", "UNSUBSCRIBE")) {
       String commands = "[[\"INCR\",\"a\"],[\"" + name + "\"],[\"INCR\",\"b\"]]";
       assertThat(HTTP.post("/multi-exec", commands)).startsWith("400 ");
     }
@@ -123,8 +131,8 @@ class RedisRoutesTest {
 
   @Test
   void discardedTransaction_isOneError_andChangesNothing() {
-    assertThat(HTTP.post("/multi-exec", "[[\"SET\",\"a\",1],[\"NOSUCH\"]]"))
-        .startsWith("400 {\"error\":\"ERR unknown command 'NOSUCH'");
+    assertThat(HTTP.post("/multi-exec", "[[\"SET\",\"a\",1],[\"NÖSUCH\"]]"))
+        .startsWith("400 {\"error\":\"ERR unknown command 'NÖSUCH'");
     assertThat(HTTP.post("/multi-exec", "[[\"SET\",\"a\",1],[\"MULTI\"]]"))
         .startsWith("400 {\"error\":\"ERR MULTI calls can not be nested");
     assertThat(HTTP.server.client().get("a")).isNull();
@@ -232,6 +240,23 @@ class RedisRoutesTest {
     }
     try (HttpServerFixture second = new HttpServerFixture(directives)) {
       assertThat(second.get("/get/a")).isEqualTo("200 {\"result\":\"3\"}");
+    }
+  }
+
+  @Test
+  void http2_cancelledWait_leavesTheOtherRequests() throws Exception {
+    try (Socket socket = HTTP.connect()) {
+      RawHttp2 client = new RawHttp2(socket, 65_535);
+      int cancelled = client.request("POST", "/blpop/other/0", false);
+      int kept = client.request("POST", "/blpop/list/0", false);
+      client.flush();
+      await().until(() -> HTTP.info("blocked_clients") == 2);
+      client.cancel(cancelled);
+      client.flush();
+      await().until(() -> HTTP.info("blocked_clients") <= 1);
+      client.sync();
+      HTTP.server.client().call("RPUSH", "list", "x");
+      assertThat(client.response(kept, false)).containsEntry(":status", "200");
     }
   }
 
