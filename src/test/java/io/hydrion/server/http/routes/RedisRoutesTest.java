@@ -261,6 +261,20 @@ class RedisRoutesTest {
   }
 
   @Test
+  void http2_idleConnection_endsUpWithOneSession() throws Exception {
+    try (Socket socket = HTTP.connect()) {
+      RawHttp2 client = new RawHttp2(socket, 65_535);
+      client.request("POST", "/blpop/list/0", false, "x-client-name", "burst");
+      client.request("POST", "/blpop/list/0", false, "x-client-name", "burst");
+      client.flush();
+      await().until(() -> HTTP.info("blocked_clients") == 2);
+      HTTP.server.client().call("RPUSH", "list", "x", "y");
+      await().until(() -> HTTP.post("/client/list", "").split("name=burst", -1).length == 2);
+      client.sync();
+    }
+  }
+
+  @Test
   void http2_servesRequestsSideBySide() {
     try (VertxClient client = new VertxClient(HTTP.server.httpPort(), HttpVersion.HTTP_2)) {
       var waiting = client.send("POST", "/blpop/list/0", 0);
