@@ -8,26 +8,12 @@ public final class ClientLabels {
 
   private volatile String libraryVersion = "";
 
-  /** The client name assigned by the connection itself rather than by CLIENT SETNAME. */
-  private volatile String initialName = "";
-
   public String name() {
     return name;
   }
 
   public void setName(String value) {
     name = value;
-  }
-
-  /** Sets the client's initial name. Unlike CLIENT SETNAME, this leaves the session pristine. */
-  public void setInitialName(String value) {
-    initialName = value;
-    name = value;
-  }
-
-  /** Whether the client name, library name and library version still have their initial values. */
-  boolean isPristine() {
-    return name.equals(initialName) && libraryName.isEmpty() && libraryVersion.isEmpty();
   }
 
   public String libraryName() {

@@ -15,8 +15,4 @@ public final class ClientModes {
 
   /** Whether the client is in MONITOR mode. */
   public volatile boolean isMonitor;
-
-  boolean isPristine() {
-    return !isMonitor && !isNoEvict && !isNoTouch;
-  }
 }

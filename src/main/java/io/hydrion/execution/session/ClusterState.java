@@ -220,8 +220,4 @@ public final class ClusterState {
     login = null;
     return taken;
   }
-
-  boolean isPristine() {
-    return !readsFromReplicas && acks == Acks.DEFAULT;
-  }
 }

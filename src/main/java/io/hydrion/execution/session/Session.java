@@ -433,24 +433,6 @@ public final class Session implements LogTags.Source {
     return peer == Peer.PRIMARY;
   }
 
-  /**
-   * Whether the session is still in its initial state, apart from the login, so that it can be
-   * reused for another user.
-   */
-  public boolean isPristine() {
-    return (restrictions & ~LIMITED) == 0
-        && isRunnable()
-        && database == 0
-        && !resp3
-        && modes.isPristine()
-        && fieldsets.bytes() == 0
-        && cluster.isPristine()
-        && peer == Peer.CLIENT
-        && watched.watchedKeys() == 0
-        && !subscriptions.isSubscribed()
-        && labels.isPristine();
-  }
-
   /** The client's commands since MULTI; null outside a transaction. */
   public @Nullable Transaction transaction() {
     return transaction;
