@@ -405,6 +405,10 @@ class ReplicationGroupTest {
     WireClient user = wire(replica.proxyPort).send("GET a\r\nAUTH password\r\nECHO \"\\n\"\r\n");
     assertThat(user.line()).startsWith("-NOAUTH");
     assertThat(user.bytes(12)).isEqualTo("+OK\r\n$1\r\n\n\r\n");
+    String replies = "+OK\r\n$1\r\n\n\r\n+RESET\r\n";
+    WireClient brief = wire(replica.proxyPort).send("AUTH password\r\nECHO \"\\n\"\r\nRESET\r\n");
+    assertThat(brief.bytes(replies.length())).isEqualTo(replies);
+    assertThat(brief.ask("AUTH password")).isEqualTo("+OK");
     WireClient stranger = wire(replica.proxyPort);
     assertThat(stranger.ask("RESET")).isEqualTo("+RESET");
     assertThat(stranger.ask("UNKNOWN \"\\n\\n\"")).startsWith("-");

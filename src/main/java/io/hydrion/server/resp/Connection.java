@@ -658,7 +658,6 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
   /** Closes the connection immediately. Must be called on the connection's event loop. */
   void closeNow() {
     assert channel.eventLoop().inEventLoop();
-    session.closeAfterReply();
     channel.close();
     if (isDraining) {
       output.execute(this::endIfInactive); // later, because the client's command may be running

@@ -190,6 +190,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   /** Resumes the work that was waiting for the socket to become writable. */
   void onWritable() {
+    checkOutput(); // the client may have got below its soft limit
     if (hasQueuedMessages()) {
       messages().schedule();
     }
@@ -699,19 +700,24 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   @Override
   public void close(boolean gently) {
+    session.closeAfterReply(); // more input may arrive before the event loop runs its next task
     if (gently) {
-      execute(
-          () -> {
-            writeMessages();
-            session.closeAfterReply();
-            finish();
-            connection.endIfInactive();
-          });
+      execute(this::closeGently);
     } else if (channel.eventLoop().inEventLoop()) {
       connection.closeNow();
     } else {
       loop.orderClose(connection);
     }
+  }
+
+  private void closeGently() {
+    writeMessages();
+    finish();
+    if (channel.isActive() && backend.context().sessions().find(session.id()) == null) {
+      // A killed client is no longer listed, but keeps its replies for as long as it does not read.
+      backend.context().clientMemory().track(session);
+    }
+    connection.endIfInactive();
   }
 
   @Override

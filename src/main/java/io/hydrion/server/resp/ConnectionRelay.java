@@ -147,7 +147,7 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
     readClient(true);
     takeEarly().forEach(ctx::fireChannelRead);
     ctx.fireChannelReadComplete();
-    if (Connection.hasEndedInput(client)) {
+    if (session.departure() != null) {
       ctx.fireUserEventTriggered(ChannelInputShutdownEvent.INSTANCE);
     }
     client.pipeline().remove(this);
@@ -212,7 +212,7 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
     takeEarly().forEach(bytes -> channel.write(bytes, channel.voidPromise()));
     channel.flush();
     readClient(channel.isWritable());
-    if (Connection.hasEndedInput(client)) {
+    if (session.departure() != null) {
       endOutput(channel);
     }
   }

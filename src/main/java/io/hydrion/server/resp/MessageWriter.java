@@ -105,6 +105,9 @@ final class MessageWriter {
     scheduled.set(false);
     writeQueued(true);
     output.flush();
+    if (session.peer() == Session.Peer.CLIENT && channel.isWritable()) {
+      output.markActive();
+    }
   }
 
   /** Writes the messages queued so far, even if the socket is not writable. */

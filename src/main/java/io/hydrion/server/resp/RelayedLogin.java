@@ -33,11 +33,11 @@ final class RelayedLogin {
   /** Replies to the handover on the primary, once the channel has the client's session. */
   static void acceptHandover(Channel relay) {
     Session session = relay.pipeline().get(Connection.class).session();
-    boolean isPending = session.auth().pendingLogin() != null;
-    byte[] reply = isPending ? PENDING : LOGGED_IN;
+    PendingLogins.Login login = session.auth().pendingLogin();
+    byte[] reply = login != null ? PENDING : LOGGED_IN;
     relay.writeAndFlush(Unpooled.copiedBuffer(reply), relay.voidPromise());
-    if (isPending) {
-      relay.pipeline().addLast(new Sender(session));
+    if (login != null) {
+      relay.pipeline().addLast(new Sender(session, login));
     }
   }
 
@@ -58,18 +58,23 @@ final class RelayedLogin {
     }
   }
 
-  /** Inserts the signal into the primary's output. */
+  /**
+   * Inserts the signal into the primary's output once the client's first login has ended. By then,
+   * a RESET in the same pipeline may have begun another.
+   */
   private static final class Sender extends ChannelOutboundHandlerAdapter {
     private final Session session;
+    private final PendingLogins.Login first;
 
-    Sender(Session session) {
+    Sender(Session session, PendingLogins.Login first) {
       this.session = session;
+      this.first = first;
     }
 
     @Override
     public void write(ChannelHandlerContext ctx, Object message, ChannelPromise promise) {
       // Cutting a client off can also end its pending login.
-      if (session.auth().pendingLogin() == null && !session.isCutOff()) {
+      if (session.auth().pendingLogin() != first && !session.isCutOff()) {
         ctx.pipeline().remove(this);
         ctx.write(Unpooled.wrappedBuffer(new byte[] {SIGNAL}), ctx.voidPromise());
       }

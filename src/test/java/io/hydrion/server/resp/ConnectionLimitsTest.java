@@ -335,6 +335,114 @@ class ConnectionLimitsTest {
   }
 
   @Test
+  void requestThatIsRefusedItsMemory_doesNotRun() throws Exception {
+    start();
+    String pair = "$1\r\na\r\n$40000\r\n" + "x".repeat(40_000) + "\r\n";
+    WorkMemory work = context().budget().work();
+    try (WireClient wire = connect();
+        Reservation rest = work.reservation(MemoryBudget.Part.CLIENTS)) {
+      wire.send("*15\r\n$4\r\nMSET\r\n" + pair.repeat(2) + pair.substring(0, 100));
+      await().atMost(Duration.ofMinutes(1)).until(() -> work.admittedBytes() > 0);
+      awaitEventLoop();
+      clock.advanceMillis(WorkMemory.WAIT_MILLIS_MAX);
+      rest.add(2 * work.max());
+      try {
+        wire.send(pair.repeat(5).substring(100));
+      } catch (SocketException e) {
+        // The server closed the connection while the client was still sending.
+      }
+      WireClient.Ending ending = wire.ending(20_000);
+      assertThat(ending.bytes()).matches("(-OOM .*\r\n)?");
+      assertThat(ending.closed()).isTrue();
+    }
+    assertThat(server.client().call("EXISTS", "a")).isEqualTo(0L);
+  }
+
+  /** The socket may deliver more input before the event loop runs its next task. */
+  @Test
+  void gentleClose_stopsTheClientsCommandsAtOnce() throws Exception {
+    start();
+    try (WireClient wire = connect()) {
+      Session session =
+          context().sessions().find(Long.parseLong(wire.ask("CLIENT ID").substring(1)));
+      FutureTask<Boolean> isRunnable =
+          new FutureTask<>(
+              () -> {
+                session.output().close(true);
+                return session.isRunnable();
+              });
+      session.output().execute(isRunnable);
+      assertThat(isRunnable.get()).isFalse();
+      assertThat(wire.isClosed()).isTrue();
+    }
+  }
+
+  @Test
+  @Integration
+  void deletedUsersClient_thatDoesNotRead_canStillBeEvicted() throws Exception {
+    start();
+    server.client().call("SETRANGE", "big", Integer.toString(VALUE), "x");
+    server.client().call("ACL", "SETUSER", "app", "on", "nopass", "~*", "+@all");
+    try (WireClient deaf = connect()) {
+      deaf.send("AUTH app any\r\n" + "GET big\r\n".repeat(30) + "SET done 1\r\n");
+      await()
+          .atMost(Duration.ofMinutes(1))
+          .until(() -> server.client().call("EXISTS", "done").equals(1L));
+      server.client().call("ACL", "DELUSER", "app");
+      set("maxmemory-clients", "1mb");
+      await()
+          .atMost(Duration.ofMinutes(1))
+          .until(
+              () -> {
+                context().clientMemory().updateAll();
+                return context().clientMemory().evictedClients() > 0;
+              });
+      assertThat(deaf.isClosed()).isTrue();
+    }
+  }
+
+  @Test
+  void softLimit_ofAClientThatHasCaughtUp_isTimedAnew() throws Exception {
+    start("client-output-buffer-limit pubsub 0 100kb 10");
+    try (WireClient wire = connect()) {
+      wire.send("SUBSCRIBE c\r\n").bytes("*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n".length());
+      String value = "x".repeat(VALUE);
+      String message = "*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$" + VALUE + "\r\n" + value + "\r\n";
+      for (int i = 0; i < 2; i++) {
+        server.client().call("PUBLISH", "c", value);
+        assertThat(wire.bytes(message.length()).length()).isEqualTo(message.length());
+        awaitEventLoop();
+        clock.advanceMillis(20_000);
+      }
+    }
+  }
+
+  @Test
+  void invalidation_thatIsSent_endsTheIdleTime() throws Exception {
+    start();
+    try (WireClient wire = connect()) {
+      wire.send("CLIENT REPLY SKIP\r\nHELLO 3\r\n");
+      assertThat(wire.ask("CLIENT TRACKING ON BCAST")).isEqualTo("+OK");
+      awaitEventLoop();
+      clock.advanceMillis(50_000);
+      server.client().call("SET", "k", "v");
+      assertThat(wire.line()).isEqualTo(">2");
+      awaitEventLoop();
+      assertThat(Bytes.string((byte[]) server.client().call("CLIENT", "LIST")))
+          .doesNotContain("idle=50");
+    }
+  }
+
+  /** Waits until the connections' threads have finished what they are doing. */
+  private void awaitEventLoop() throws Exception {
+    for (Session session : context().sessions().all()) {
+      if (session.output() instanceof ConnectionOutput output) {
+        output.eventLoop().submit(() -> {}).get();
+      }
+    }
+  }
+
+  @Test
   @Integration
   void readerOfOneLongReply_hasNotStalled_whileMemoryIsShort() throws Exception {
     start();
