@@ -348,6 +348,7 @@ public final class StringCommands {
     Entry entry = request.key(1);
     out.failOnOverflow();
     replyValue(request, out, entry);
+    request.db().write(entry); // removes an expired key that the read has only hidden
     request.db().strings().set(entry, 2, Partition.NEVER);
     request.propagation().effect(3).word("SET").arguments(request, 1, 3);
   }

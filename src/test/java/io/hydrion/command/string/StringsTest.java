@@ -37,6 +37,15 @@ class StringsTest extends CommandTest {
   }
 
   @Test
+  void getset_ofAnExpiredKeyThatIsKept_replacesIt() {
+    check("OK", "CONFIG", "SET", "import-mode", "yes");
+    check("OK", "SET", "k", "old", "PXAT", "1");
+    check(null, "GETSET", "k", "new");
+    check("new", "GET", "k");
+    check(1L, "DBSIZE");
+  }
+
+  @Test
   void set_withExpiry_answersAsRedis() {
     check("OK", "SET", "k", "v", "EX", "100");
     check(100L, "TTL", "k");
