@@ -136,15 +136,18 @@ public final class StreamCursor {
       entry = reverse ? StreamBlock.before(chunk, place) : place;
       readId();
       place = reverse ? entry : StreamBlock.behind(chunk, entry);
+      if (!isLive()) {
+        continue; // after XSETID, its ID may be above those of later entries
+      }
       if (reverse) {
         if (StreamBlocks.compare(ms, seq, startMs, startSeq) < 0) {
           block = 0;
-        } else if (isLive() && StreamBlocks.compare(ms, seq, endMs, endSeq) <= 0) {
+        } else if (StreamBlocks.compare(ms, seq, endMs, endSeq) <= 0) {
           return true;
         }
       } else if (StreamBlocks.compare(ms, seq, endMs, endSeq) > 0) {
         block = 0;
-      } else if (isLive() && StreamBlocks.compare(ms, seq, startMs, startSeq) >= 0) {
+      } else if (StreamBlocks.compare(ms, seq, startMs, startSeq) >= 0) {
         return true;
       }
     }
