@@ -76,6 +76,8 @@ final class KeyTransfer {
       if (error == null) {
         sendAll(target, keys);
       }
+      // Each MIGRATE has a connection of its own, so a loop over keys would use up the local ports.
+      opened.abort();
     } catch (IOException e) {
       // Redis reports a refused connection as a write error.
       fail(e instanceof ConnectException ? WRITING : trouble);

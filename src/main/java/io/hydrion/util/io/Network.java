@@ -35,6 +35,14 @@ public interface Network {
     /** The server's address. */
     SocketAddress remoteAddress();
 
+    /**
+     * Closes the connection with a reset. That discards unsent bytes, and frees the local port at
+     * once, which {@link #close} leaves in TIME_WAIT for a minute.
+     */
+    default void abort() {
+      close();
+    }
+
     @Override
     void close();
   }

@@ -139,6 +139,16 @@ public final class SocketNetwork implements Network {
     }
 
     @Override
+    public void abort() {
+      try {
+        socket.setSoLinger(true, 0);
+      } catch (IOException e) {
+        // The socket has already been closed or reset.
+      }
+      close();
+    }
+
+    @Override
     public void close() {
       timeout.close();
       try {

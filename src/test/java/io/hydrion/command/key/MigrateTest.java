@@ -2,6 +2,7 @@ package io.hydrion.command.key;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
@@ -13,6 +14,7 @@ import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.net.SocketException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -269,6 +271,23 @@ class MigrateTest {
       served.get(5, TimeUnit.SECONDS);
     }
     assertThat(hydrion.call("MGET", "a", "b")).isEqualTo("*2\r\n$-1\r\n$1\r\n2\r\n");
+  }
+
+  /** An orderly close would keep the local port in TIME_WAIT. */
+  @Test
+  void finishedTransfer_resetsItsConnection() throws Exception {
+    hydrion.call("SET", "k", "v");
+    try (ServerSocket server = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      String port = Integer.toString(server.getLocalPort());
+      FutureTask<String> reply =
+          new FutureTask<>(() -> hydrion.call("MIGRATE", "127.0.0.1", port, "k", "0", "60000"));
+      Thread.startVirtualThread(reply);
+      try (Socket link = server.accept()) {
+        link.getOutputStream().write("+OK\r\n+OK\r\n".getBytes(ISO_8859_1));
+        assertThat(reply.get()).isEqualTo("+OK\r\n");
+        assertThatThrownBy(link.getInputStream()::readAllBytes).isInstanceOf(SocketException.class);
+      }
+    }
   }
 
   @ParameterizedTest
