@@ -89,6 +89,8 @@ class RunningQueriesTest extends CommandTest {
     String sql =
         "INSERT INTO t SELECT count(*) FROM t, t b, t c, t d, t e WHERE t.a + b.a + c.a + d.a + e.a"
             + " > 0";
+    // The first statement in a JVM loads the planner, and notices no timeout meanwhile.
+    run("TABLE.SQL", "1", "t", "SELECT count(*) FROM t, t b WHERE t.a + b.a < 0 AND t.a < 0");
     sockets.add(new RawSocket(server.port()));
     sockets
         .getLast()
