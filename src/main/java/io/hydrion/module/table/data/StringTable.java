@@ -13,7 +13,7 @@ public final class StringTable {
   private final Budget memory;
   private final ColumnBuilder strings;
 
-  /** For each string, the upper half of its hash. */
+  /** Each string's hash, so that neither a collision nor growing reads the string. */
   private int[] hashes = new int[FIRST];
 
   /**
@@ -40,7 +40,7 @@ public final class StringTable {
 
   /** Returns a string's ID, adding the string if it is new. */
   public int add(StringPool from, int entry) {
-    long hash = from.hash(entry, seed);
+    int hash = (int) from.hash(entry, seed);
     int slot = find(from, entry, hash);
     if (slots[slot] > 0) {
       return slots[slot] - 1;
@@ -53,7 +53,7 @@ public final class StringTable {
       memory.reserve(4L * number);
       hashes = Arrays.copyOf(hashes, 2 * number);
     }
-    hashes[number] = (int) (hash >>> 32);
+    hashes[number] = hash;
     if (2 * (number + 1) > slots.length) {
       grow();
     }
@@ -62,16 +62,15 @@ public final class StringTable {
 
   /** Returns a string's ID, or -1 if the string is not in the table. */
   public int find(StringPool from, int entry) {
-    return slots[find(from, entry, from.hash(entry, seed))] - 1;
+    return slots[find(from, entry, (int) from.hash(entry, seed))] - 1;
   }
 
-  private int find(StringPool from, int entry, long hash) {
+  private int find(StringPool from, int entry, int hash) {
     int mask = slots.length - 1;
-    int check = (int) (hash >>> 32);
-    int slot = (int) hash & mask;
+    int slot = hash & mask;
     while (slots[slot] > 0) {
       int number = slots[slot] - 1;
-      if (hashes[number] == check && pool.equal(number, from, entry)) {
+      if (hashes[number] == hash && pool.equal(number, from, entry)) {
         break;
       }
       slot = (slot + 1) & mask;
@@ -84,7 +83,7 @@ public final class StringTable {
     int[] larger = new int[2 * slots.length];
     int mask = larger.length - 1;
     for (int i = 0; i < strings.size(); i++) {
-      int slot = (int) pool.hash(i, seed) & mask;
+      int slot = hashes[i] & mask;
       while (larger[slot] > 0) {
         slot = (slot + 1) & mask;
       }

@@ -43,6 +43,7 @@ final class TextCall extends Evaluator {
   public Vector evaluate(Batch batch) {
     Vector[] values = evaluateAll(arguments, batch);
     ColumnBuilder to = new ColumnBuilder(Type.TEXT, batch.scratch().texts());
+    to.reserve(batch.size());
     for (int row = 0; row < batch.size(); row++) {
       for (Vector value : values) {
         spend(value, row, batch.scratch());
