@@ -5,6 +5,7 @@ import static io.hydrion.config.Directives.DIR;
 import static io.hydrion.config.Directives.ENABLE_PROTECTED_CONFIGS;
 import static io.hydrion.config.Directives.HTTP_BIND;
 import static io.hydrion.config.Directives.HTTP_PORT;
+import static io.hydrion.config.Directives.IMPORT_MODE;
 import static io.hydrion.config.Directives.IO_THREADS;
 import static io.hydrion.config.Directives.PORT;
 
@@ -56,7 +57,10 @@ public final class Settings implements SettingsView {
 
   private final Map<String, Supplier<List<String>>> lineOwners = new HashMap<>();
   private final @Nullable Path temporaryDirectory;
-  private Predicate<Directive<?>> excludedFromRewrite = directive -> false;
+
+  /** An import ends with the process. Saved, its mode would stop expiry and eviction for good. */
+  private Predicate<Directive<?>> excludedFromRewrite = directive -> directive == IMPORT_MODE;
+
   private volatile Predicate<Directive<?>> overridden = directive -> false;
   private volatile Object[] values;
   private volatile Object[] typed;

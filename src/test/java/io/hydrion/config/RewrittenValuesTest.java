@@ -51,4 +51,13 @@ class RewrittenValuesTest {
     }
     assertThat(accepted).contains("requirepass", "masterauth", "bind", "maxcommands-users");
   }
+
+  @Test
+  void rewriteDuringAnImport_leavesItsModeOut(@TempDir Path directory) throws IOException {
+    Path file = Files.createFile(directory.resolve("a.conf"));
+    Settings live = new Settings(Config.builder().file(file).build());
+    assertThat(live.set("import-mode", "yes")).isNull();
+    assertThat(live.rewrite()).isNull();
+    assertThat(Files.readString(file)).doesNotContain("import-mode");
+  }
 }
