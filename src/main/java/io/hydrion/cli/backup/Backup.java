@@ -2,6 +2,7 @@ package io.hydrion.cli.backup;
 
 import io.hydrion.cli.backup.Manifest.Part;
 import io.hydrion.cli.backup.Manifest.ShardFile;
+import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.replication.SnapshotTransfer;
 import io.hydrion.tool.Tool;
 import io.hydrion.util.io.Disk;
@@ -134,8 +135,13 @@ public final class Backup {
       return;
     }
     for (NodeClient node : nodes) {
-      List<?> setting = NodeClient.list(node.attempt("CONFIG", "GET", "encryption-key-file"));
-      if (!setting.isEmpty() && NodeClient.bytes(setting.getLast()).length > 0) {
+      Object reply = node.attempt("CONFIG", "GET", "encryption-key-file");
+      List<?> setting = NodeClient.list(reply);
+      if (reply instanceof ReplyError) {
+        progress.say(
+            "The backup is not encrypted, and %s does not tell whether its own files are."
+                .formatted(node.address));
+      } else if (!setting.isEmpty() && NodeClient.bytes(setting.getLast()).length > 0) {
         throw new TransferException(
             "the server encrypts its files: name a key with --key-file, or use --plaintext");
       }

@@ -702,6 +702,14 @@ class BackupTest extends Deployments {
   }
 
   @Test
+  void serverThatHidesItsSettings_getsAPlaintextBackupWithANote() throws IOException {
+    Hydrion source = server();
+    call(source, "ACL SETUSER default -config");
+    assertSucceeds(backup(source.port()));
+    assertThat(output()).contains("The backup is not encrypted");
+  }
+
+  @Test
   @Integration
   void encryptedServer_getsAnEncryptedBackupOverTls() throws Exception {
     String key = TestKeys.write(directory.resolve("key"), 1).toString();
