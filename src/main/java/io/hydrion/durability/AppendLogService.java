@@ -269,6 +269,7 @@ public final class AppendLogService implements AutoCloseable {
       return;
     }
     PlugInLogs.requireKnown(disk, settings);
+    requireNoOtherLog();
     LogDirectory directory = directory();
     createDirectory();
     PlugInLogs.mark(disk, settings, backend);
@@ -279,11 +280,6 @@ public final class AppendLogService implements AutoCloseable {
       if (wanted && !isPending()) {
         resumeLoaded(directory);
       }
-    } else if (hasOtherLog()) {
-      throw new IOException(
-          "There is an append log, but not in the format that log-format demands ("
-              + settings.get(LOG_FORMAT)
-              + ")");
     } else {
       rdbSaver.load();
       Keyspace keyspace = context.keyspace();
@@ -347,6 +343,7 @@ public final class AppendLogService implements AutoCloseable {
 
   /** Prepares an append log that becomes active when the next rewrite starts. */
   private void prepare() throws IOException {
+    requireNoOtherLog();
     PlugInLogs.mark(disk, settings, backend);
     AppendLog next = new AppendLog(directory(), context.clock(), policy());
     next.prepare(endPosition);
@@ -592,13 +589,15 @@ public final class AppendLogService implements AutoCloseable {
         .toList();
   }
 
-  private boolean hasOtherLog() throws IOException {
-    for (LogDirectory other : otherDirectories()) {
-      if (other.exists()) {
-        return true;
+  /** A data directory has at most one append log, because nothing tells which of two is newer. */
+  private void requireNoOtherLog() throws IOException {
+    for (PersistenceBackend other : PersistenceBackends.ALL) {
+      if (!other.equals(backend) && other.directory(disk, settings).exists()) {
+        throw new IOException(
+            "There is an append log in %s, but not in the format that log-format demands (%s). Set log-format to %s to load it, or remove it if it is outdated"
+                .formatted(other.directoryName(settings), backend.name(), other.name()));
       }
     }
-    return false;
   }
 
   private FsyncPolicy policy() {
@@ -620,9 +619,7 @@ public final class AppendLogService implements AutoCloseable {
    */
   void purge() throws IOException {
     PlugInLogs.requireKnown(disk, settings);
-    if (hasOtherLog()) {
-      throw new IOException("there is an append log in another format than log-format; remove it");
-    }
+    requireNoOtherLog();
     LogDirectory own = directory();
     // An append log that this server never loaded may be the only copy of other data.
     if (!wanted && !hasWritten && own.exists()) {
@@ -658,6 +655,8 @@ public final class AppendLogService implements AutoCloseable {
   void beforeRewrite() throws IOException {
     if (log() == null && pending == null) {
       prepare();
+    } else if (!disk.exists(settings.resolve(backend.directoryName(settings)))) {
+      createDirectory(); // it has been removed, and the rewrite repairs that
     }
     updatePolicy();
   }

@@ -225,6 +225,12 @@ class DiskPurgeTest {
         Files.createDirectories(data.resolve(name).getParent());
         Files.writeString(data.resolve(name), "gone-");
       }
+      if (appendonly.equals("no")) {
+        // A crash leaves no base without a manifest, so this one may be the only copy of its keys.
+        assertThat(run(server, "DISK.PURGE")).startsWith(FAILED).contains("has not loaded");
+        Files.writeString(
+            data.resolve("appendonlydir/appendonly.aof.manifest"), "# The AOF is being created.\n");
+      }
       assertThat(run(server, "DISK.PURGE")).isEqualTo("OK");
       assertThat(DataFiles.with(data, "gone-")).isEqualTo(foreign);
     }
@@ -255,7 +261,7 @@ class DiskPurgeTest {
   void logOfAnotherFormat_isAnError() {
     start("appendonly", "yes", "log-format", "wal").close();
     try (Hydrion server = start()) {
-      assertThat(run(server, "DISK.PURGE")).startsWith(FAILED).contains("another format");
+      assertThat(run(server, "DISK.PURGE")).startsWith(FAILED).contains("not in the format");
     }
   }
 

@@ -16,6 +16,7 @@ import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.LogLines;
+import io.hydrion.testing.NeedsPosix;
 import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.SimulatedDisk;
@@ -502,12 +503,54 @@ class DurabilityTest {
   }
 
   @Test
-  void logOfTheOtherFormat_isNotPassedOver() {
+  void logOfTheOtherFormat_isNotPassedOver() throws IOException {
     try (Hydrion server = start(new WindowsDisk())) {
       run(server.client(), "SET", "a", "1");
     }
     assertThatThrownBy(() -> start(new WindowsDisk(), "log-format", "wal"))
         .hasMessageContaining("not in the format");
+    try (Hydrion server = start(new WindowsDisk(), "log-format", "wal", "appendonly", "no")) {
+      assertThat(run(server.client(), "CONFIG", "SET", "appendonly", "yes"))
+          .contains("Unable to turn on AOF");
+    }
+
+    Files.move(directory.resolve("appendonlydir"), directory.resolve("aside"));
+    start(new WindowsDisk(), "log-format", "wal").close();
+    Files.move(directory.resolve("aside"), directory.resolve("appendonlydir"));
+    assertThatThrownBy(() -> start(new WindowsDisk())).hasMessageContaining("log in waldir");
+  }
+
+  @Test
+  void lostManifest_stopsTheStart_andCostsNoData() throws IOException {
+    try (Hydrion server = start(new WindowsDisk())) {
+      run(server.client(), "SET", "a", "1");
+    }
+    Path manifest = directory.resolve("appendonlydir/appendonly.aof.manifest");
+    Files.move(manifest, directory.resolve("aside"));
+    assertThatThrownBy(() -> start(new WindowsDisk()))
+        .hasMessageContainingAll("appendonly.aof.manifest is missing", "appendonly.aof.1.incr.aof");
+
+    Files.move(directory.resolve("aside"), manifest);
+    try (Hydrion server = start(new WindowsDisk())) {
+      assertThat(run(server.client(), "GET", "a")).isEqualTo("1");
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"aof, appendonlydir", "wal, waldir"})
+  @NeedsPosix
+  void directoryRemovedWhileRunning_isRepairedByARewrite(String format, String name)
+      throws IOException {
+    try (Hydrion server = start(new FileDisk(), "log-format", format)) {
+      run(server.client(), "SET", "a", "1");
+      Files.move(directory.resolve(name), directory.resolve("aside"));
+      run(server.client(), "BGREWRITEAOF");
+      awaitRewritten(server.client());
+      assertThat(info(server.client(), "aof_last_bgrewrite_status")).isEqualTo("ok");
+    }
+    try (Hydrion server = start(new FileDisk(), "log-format", format)) {
+      assertThat(run(server.client(), "GET", "a")).isEqualTo("1");
+    }
   }
 
   @Test

@@ -106,6 +106,7 @@ public final class AofDirectory extends LogDirectory {
   public LoadSummary load(LogSink sink, LoadOptions options) throws IOException {
     lock.lock();
     try {
+      files.requireNoOrphans();
       files.find(sink::logMessage);
       AofLoader loader = new AofLoader(disk, files, sink, options);
       LoadSummary summary = loader.load(files.manifest().parts());
@@ -198,6 +199,7 @@ public final class AofDirectory extends LogDirectory {
       files.createDirectory();
       AofManifest next = files.manifest();
       if (next.isEmpty()) {
+        files.announce();
         next = next.withBase(writeBase(empty));
       }
       Part last = next.increments().isEmpty() ? null : next.increments().getLast();
@@ -318,6 +320,7 @@ public final class AofDirectory extends LogDirectory {
           isApart ? files.nextIncrement(offset) : files.manifest().increments().getLast();
       long size;
       try {
+        files.announce();
         size = disk.size(temporary);
         disk.rename(temporary, files.path(base));
         if (isApart) {

@@ -3,12 +3,14 @@ package io.hydrion.persistence.aof;
 import io.hydrion.persistence.aof.AofManifest.Part;
 import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.persistence.log.LogDirectory;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
@@ -19,6 +21,9 @@ import java.util.regex.Pattern;
  */
 final class AofFiles {
   private static final int MANIFEST_MAX = 16 << 20;
+
+  /** The manifest while the first files of an AOF are created. Redis reads it as no AOF. */
+  private static final byte[] UNFINISHED = Bytes.of("# The AOF is being created.\n");
 
   private final Disk disk;
   private final Path dir;
@@ -43,7 +48,37 @@ final class AofFiles {
 
   /** Returns whether an AOF exists, in the multi-part or the legacy single-file layout. */
   boolean exist() throws IOException {
-    return disk.exists(manifestPath()) || disk.exists(oldPath());
+    return disk.exists(oldPath()) || hasManifest() || !orphans().isEmpty();
+  }
+
+  private boolean hasManifest() throws IOException {
+    return disk.exists(manifestPath()) && !Arrays.equals(readManifest(), UNFINISHED);
+  }
+
+  /** Returns the files of an AOF that has lost its manifest. */
+  private List<String> orphans() throws IOException {
+    return disk.exists(manifestPath())
+        ? List.of()
+        : disk.list(directory).stream().filter(file -> file.matches(partNames())).sorted().toList();
+  }
+
+  /** Fails if the manifest is lost, because a new AOF would overwrite the files that it listed. */
+  void requireNoOrphans() throws IOException {
+    List<String> orphans = orphans();
+    if (!orphans.isEmpty()) {
+      throw new LogDamageException(
+          name + ".manifest",
+          -1,
+          "The AOF manifest %s is missing, but there are %s. Restore it, or move these files away to start without their data"
+              .formatted(manifestPath(), orphans));
+    }
+  }
+
+  /** Precedes the first file of an AOF, so that no crash leaves files without a manifest. */
+  void announce() throws IOException {
+    if (!disk.exists(manifestPath())) {
+      persist(UNFINISHED);
+    }
   }
 
   AofManifest manifest() {
@@ -70,6 +105,11 @@ final class AofFiles {
    */
   Path temporaryIncrement() {
     return directory.resolve("temp-" + name + ".incr");
+  }
+
+  /** Returns a regular expression for the names of bases and increments. */
+  private String partNames() {
+    return Pattern.quote(name) + "(\\.([0-9]+\\.)?(base|incr)(\\.rdb|\\.aof)?)?";
   }
 
   private Path oldPath() {
@@ -108,7 +148,7 @@ final class AofFiles {
   void find(Consumer<String> notes) throws IOException {
     boolean hasOld = disk.exists(oldPath());
     AofManifest read = AofManifest.EMPTY;
-    if (disk.exists(manifestPath())) {
+    if (hasManifest()) {
       read = AofManifest.parse(readManifest(), name + ".manifest");
       if (!hasOld || !isHalfUpgraded(read)) {
         hasOld = false;
@@ -148,7 +188,7 @@ final class AofFiles {
   private AofManifest upgrade(Consumer<String> notes) throws IOException {
     createDirectory();
     AofManifest upgraded = AofManifest.EMPTY.withBase(named());
-    persist(upgraded);
+    persist(upgraded.format());
     disk.rename(oldPath(), path(named()));
     disk.syncDirectory(directory);
     disk.syncDirectory(dir);
@@ -182,16 +222,15 @@ final class AofFiles {
    *     effect
    */
   void replaceManifest(AofManifest next) throws IOException {
-    persist(next);
+    persist(next.format());
     manifest = next;
   }
 
-  private void persist(AofManifest next) throws IOException {
+  private void persist(byte[] text) throws IOException {
     Path temporary = directory.resolve("temp-" + name + ".manifest");
     try {
       disk.delete(temporary);
       try (Disk.Output out = disk.create(temporary)) {
-        byte[] text = next.format();
         out.write(text, 0, text.length);
         out.sync();
       }
@@ -210,9 +249,7 @@ final class AofFiles {
   void deleteUnused(Path current) throws IOException {
     List<Path> used = manifest.parts().stream().map(this::path).toList();
     List<Path> history = manifest.history().stream().map(this::path).toList();
-    Pattern ofLog =
-        Pattern.compile(
-            "(temp-)?" + Pattern.quote(name) + "(\\.([0-9]+\\.)?(base|incr)(\\.rdb|\\.aof)?)?");
+    Pattern ofLog = Pattern.compile("(temp-)?" + partNames());
     List<String> names = disk.list(directory);
     for (String file : names) {
       Path path = directory.resolve(file);

@@ -270,7 +270,7 @@ public final class WalDirectory extends LogDirectory {
   public Disk.Output begin(long at, boolean isApart) throws IOException {
     lock.lock();
     try {
-      if (!isApart && current.equals(files.segment(at))) {
+      if (!isApart && current.equals(files.segment(at)) && disk.exists(current)) {
         // The current segment is still empty, so reuse it.
         return disk.append(current);
       }

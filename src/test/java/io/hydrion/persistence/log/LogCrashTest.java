@@ -7,6 +7,7 @@ import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.testing.SimulatedDisk.PowerCut;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
+import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptionException;
 import java.io.IOException;
 import java.util.Random;
@@ -92,6 +93,39 @@ class LogCrashTest {
       model.disk = isKill ? model.disk.afterKill() : model.disk.afterPowerCut();
       model.start(1);
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false, false", "false, true", "true, false", "true, true"})
+  void firstStart_isKilledAtEachCall_nextOneWorks(boolean isWal, boolean hasKeys)
+      throws IOException {
+    boolean isKilled = true;
+    for (int call = 1; isKilled; call++) {
+      LogModel model = new LogModel(new Random(TestSeed.get()), isWal);
+      model.disk.cutAfter(call);
+      try {
+        if (hasKeys) {
+          beginWithSnapshot(LogModel.directory(model.disk, isWal));
+        } else {
+          model.start(0);
+        }
+        isKilled = false;
+      } catch (SimulatedDisk.PowerCut e) {
+        // The process has ended at this call.
+      }
+      model.disk = model.disk.afterKill();
+      model.start(0);
+    }
+  }
+
+  private static void beginWithSnapshot(LogDirectory files) throws IOException {
+    files.open();
+    files.begin(files.position(), /* isApart= */ true).close();
+    try (Disk.Output out = files.disk.create(files.temporarySnapshot())) {
+      out.write(LogModel.snapshot(0), 0, LogModel.snapshot(0).length);
+    }
+    files.install(
+        files.temporarySnapshot(), /* isRdb= */ true, files.position(), /* isApart= */ true);
   }
 
   private static String error(boolean isFull) {
