@@ -44,7 +44,7 @@ public final class Heartbeats {
   /**
    * A heartbeat message.
    *
-   * @param hasVoter whether the sender has a Raft log
+   * @param hasVoter see {@link Voters#hasLog}
    * @param diskProblem see {@link Voters#problem}
    * @param refusesWrites whether the sender rejects writes because of a disk error
    * @param problems all of the sender's problems, for the cluster status
@@ -195,7 +195,7 @@ public final class Heartbeats {
                 own,
                 report.get(),
                 wantsOffsets,
-                voting.voter() != null,
+                voting.hasLog(),
                 voting.problem(),
                 refusesWrites,
                 problems,

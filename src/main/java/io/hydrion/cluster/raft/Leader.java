@@ -67,8 +67,8 @@ public final class Leader {
 
   /**
    * For each voter that reports a missing Raft log, the time of its first such report. The cause
-   * may be a start from an old backup, or a delayed message that stopped the voter. Such voters
-   * have forgotten their votes and entries, so they are removed before they may vote again.
+   * may be damage, a start from an old backup, or a delayed message that stopped the voter. Such
+   * voters have forgotten their votes and entries, so they are removed before they may vote again.
    */
   private final Map<String, Long> withoutLogNanos = new HashMap<>();
 

@@ -9,6 +9,7 @@ import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.apache.ratis.io.MD5Hash;
@@ -117,7 +118,12 @@ final class TopologyStateMachine extends BaseStateMachine {
 
   private void load(@Nullable SingleFileSnapshotInfo snapshot) throws IOException {
     if (snapshot != null) {
-      byte[] json = encryption.decrypt(Files.readAllBytes(snapshot.getFile().getPath()));
+      Path file = snapshot.getFile().getPath();
+      MD5Hash sum = snapshot.getFile().getFileDigest(); // Ratis saves it, but does not check it
+      if (sum != null && !sum.equals(MD5FileUtil.computeMd5ForFile(file.toFile()))) {
+        throw new IOException(file + " is damaged");
+      }
+      byte[] json = encryption.decrypt(Files.readAllBytes(file));
       set(ClusterJson.read(json, Topology.class));
       setLastAppliedTermIndex(snapshot.getTermIndex());
     }

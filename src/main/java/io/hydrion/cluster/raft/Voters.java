@@ -85,6 +85,9 @@ public final class Voters {
   private volatile long checkedNanos;
   private volatile @Nullable String problem;
 
+  /** Whether the voter has failed to restart from its files, although the disk has space. */
+  private volatile boolean isUnreadable;
+
   /** Why the voter needs a restart; null: it does not. */
   private @Nullable String damage;
 
@@ -173,6 +176,7 @@ public final class Voters {
     try {
       next.start();
       damage = null;
+      isUnreadable = false;
     } catch (IOException | RuntimeException e) {
       if (start != Voter.Start.CONTINUE) {
         throw e;
@@ -181,6 +185,14 @@ public final class Voters {
     }
     voter = next; // keep even a failed voter, so that a new one cannot overwrite its Raft log
     unsavedChecks = 0;
+  }
+
+  /**
+   * Whether this node has a Raft log that it can read. If not, the leader takes its vote away,
+   * which deletes the log, and then adds it as a new voter.
+   */
+  boolean hasLog() {
+    return voter() != null && !isUnreadable;
   }
 
   /** The disk error that keeps this node's voter from voting; null: none. */
@@ -220,6 +232,7 @@ public final class Voters {
       Voter.requireSpace(directory);
       if (damage != null && checksSinceRestart >= backoff) {
         restart(current);
+        isUnreadable = damage != null;
       }
       found = damage;
     } catch (IOException e) {

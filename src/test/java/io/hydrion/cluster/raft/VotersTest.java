@@ -338,6 +338,25 @@ class VotersTest {
     checkUntil(() -> waiting.problem() == null && requireNonNull(waiting.voter()).isLeader());
   }
 
+  @Test
+  void voterWithADamagedSnapshot_doesNotApplyIt_andReportsThatItHasNoLog() throws IOException {
+    Voters node = node("a");
+    node.start(CLUSTER.toString(), Voter.Start.FOUND);
+    Voter voter = requireNonNull(node.voter());
+    await().atMost(AWAIT_TIMEOUT).until(voter::isLeader);
+    voter.propose(share("key", "right")).join();
+    node.close();
+    try (Stream<Path> all = Files.list(files("a").resolveSibling("sm"))) {
+      Path snapshot = all.filter(file -> !file.toString().endsWith(".md5")).findAny().orElseThrow();
+      Files.writeString(snapshot, Files.readString(snapshot).replace("right", "wrong"));
+    }
+
+    Voters damaged = restart("a");
+
+    assertThat(damaged.problem()).contains("is damaged");
+    checkUntil(() -> !damaged.hasLog());
+  }
+
   private Voters restart(String id) throws IOException {
     buses.get(id).close();
     Voters node = node(id);
