@@ -375,7 +375,7 @@ public final class ClusterCommands {
         .summary("Removes a node from the cluster.")
         .run(onNode(ClusterCommands::forget));
     container
-        .sub("LEAVE", 2, "8.0.0", CHANGES_CLUSTER)
+        .sub("LEAVE", 2, "8.0.0", CHANGES_CLUSTER | NOSCRIPT | NO_MULTI)
         .trait(CommandTrait.REMOTELY_CALLABLE)
         .complexity("O(N), N = keys")
         .summary("Gives all slots of this node to others, and removes it from the cluster.")
