@@ -13,9 +13,12 @@ import io.hydrion.execution.session.BlockedClient;
 import io.hydrion.execution.session.ClusterState;
 import io.hydrion.execution.session.InterruptedRead;
 import io.hydrion.execution.session.Session;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandSpec;
 import java.util.Arrays;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -75,9 +78,7 @@ abstract sealed class ClusterInterceptor implements CommandInterceptor
       return check(request, view);
     }
     if (request.suspension().mayOffload() && !request.suspension().isRetry()) {
-      // A published message may announce an earlier write, so pub/sub commands wait for all of the
-      // client's forwarded commands.
-      if (request.command().has(CommandFlags.PUBSUB)
+      if (followsAllCommands(request.command())
           ? !forwarder.isIdle()
           : !forwarder.keepsOrder(view.topology())) {
         return OUT_OF_ORDER;
@@ -88,6 +89,16 @@ abstract sealed class ClusterInterceptor implements CommandInterceptor
       forwarder.endWait();
     }
     return refusal;
+  }
+
+  /**
+   * Whether a command waits for all of its client's forwarded commands. A published message may
+   * announce one of them, and a change of functions, stores or settings would affect them.
+   */
+  private static boolean followsAllCommands(CommandSpec command) {
+    return command.has(CommandFlags.PUBSUB)
+        || (command.keySpecs().isEmpty()
+            && command.has(CommandFlags.MAY_REPLICATE | CommandFlags.ADMIN));
   }
 
   /** Whether this node serves all keys of a read as their primary, whether or not they exist. */
@@ -110,6 +121,11 @@ abstract sealed class ClusterInterceptor implements CommandInterceptor
       }
     }
     return true;
+  }
+
+  @Override
+  public @Nullable CompletableFuture<OwnedBytes> forwardOffloaded(Request request, String refusal) {
+    return proxy.forwardOffloaded(request, refusal);
   }
 
   @Override

@@ -149,7 +149,10 @@ final class SlotInterceptor extends ClusterInterceptor {
     if (cluster.isStarting() && !request.suspension().isRetry() && needsClusterState(request)) {
       return Errors.LOADING;
     }
-    if (cluster.libraries().isBehind() && usesLibraries(request)) {
+    // A call that has left its connection was admitted before the change, and may precede it.
+    if (cluster.libraries().isBehind()
+        && request.suspension().mayOffload()
+        && usesLibraries(request)) {
       return OLD_LIBRARIES;
     }
     Transaction transaction = request.session().transaction();

@@ -214,8 +214,15 @@ public final class CommandExecutor {
   /** Lets another server run a command that the interceptor has refused; false when none can. */
   public boolean forward(Request request, String refusal) {
     CommandInterceptor current = interceptor;
-    boolean isPassedOn =
-        current != null && request.suspension().mayOffload() && current.forward(request, refusal);
+    Worker worker = request.worker();
+    boolean isPassedOn;
+    if (current != null && worker.isOffloaded() && !worker.isNested()) {
+      worker.forwardedReply = current.forwardOffloaded(request, refusal);
+      isPassedOn = worker.forwardedReply != null;
+    } else {
+      isPassedOn =
+          current != null && request.suspension().mayOffload() && current.forward(request, refusal);
+    }
     boolean runsAgain = request.session().isPostponed();
     if (isPassedOn && !runsAgain && request.command().has(CommandFlags.LOCKS_QUEUED)) {
       Transactions.discard(context, request.session());
@@ -502,7 +509,14 @@ public final class CommandExecutor {
     LogTags.Source outer = LogTags.swap(request.session());
     try {
       String refusal = lockOffloaded(worker, request, waiter);
-      if (refusal != null) {
+      // A primary that has been demoted meanwhile redirects the command, like any replica.
+      CommandInterceptor current = interceptor;
+      String redirection =
+          current != null && Errors.READ_ONLY.equals(refusal) ? current.refuse(request) : null;
+      if (redirection != null) {
+        runner.refuse(request, redirection, worker.out());
+        return takeReply(request, worker.out());
+      } else if (refusal != null) {
         return refuseOffloaded(worker, request, refusal);
       }
       worker.timer().restart();

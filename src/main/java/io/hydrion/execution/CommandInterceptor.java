@@ -1,7 +1,9 @@
 package io.hydrion.execution;
 
 import io.hydrion.execution.session.BlockedClient;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.protocol.RespWriter;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,6 +60,17 @@ public interface CommandInterceptor {
    */
   default boolean forward(Request request, String refusal) {
     return false;
+  }
+
+  /**
+   * Like {@link #forward}, for a command that has left its connection to run on a thread of its
+   * own.
+   *
+   * @return its reply; null when the client gets the error
+   */
+  default @Nullable CompletableFuture<OwnedBytes> forwardOffloaded(
+      Request request, String refusal) {
+    return null;
   }
 
   /** Whether a command has to wait for a moment, until it is clear which server can run it. */

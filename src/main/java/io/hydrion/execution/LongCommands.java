@@ -13,10 +13,12 @@ import io.hydrion.store.ShardBusyException;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -222,6 +224,16 @@ public final class LongCommands {
       park(paused.reason, () -> context.pause().postpone(session, paused.round, this::submit));
     }
 
+    /** Submits the rest of the batch again when another server has answered its last command. */
+    private void awaitReply(CompletableFuture<OwnedBytes> forwarded) {
+      Consumer<OwnedBytes> then =
+          reply -> {
+            wait.reply(reply, ReplyBarrier.NONE);
+            submit();
+          };
+      park(ClientWait.Reason.FORWARDED, () -> forwarded.thenAccept(then));
+    }
+
     private void endLockWait() {
       if (waiter != null) {
         waiter.close();
@@ -276,14 +288,21 @@ public final class LongCommands {
       batch.end();
       throw e;
     }
+    CompletableFuture<OwnedBytes> forwarded = worker.forwardedReply;
+    worker.forwardedReply = null;
     workers.release(worker);
-    batch.end();
+    if (forwarded == null) {
+      batch.end();
+    } else {
+      batch.awaitReply(forwarded);
+    }
   }
 
   private void runAll(Worker worker, Batch batch) {
     long began = context.clock().nanos();
     batch.isRefused = batch.next == 0 && batch.busyPeriods != context.flags().busyPeriods();
     while (batch.next < batch.commands.size()
+        && worker.forwardedReply == null
         && !batch.session.isClosing()
         && !threads.isShutdown()) {
       runNext(worker, batch);

@@ -85,6 +85,9 @@ public final class Worker implements MessageSender {
   /** The client whose command runs here because it may take long, or null. */
   private @Nullable Session offloaded;
 
+  /** The reply that another server owes to the {@link #offloaded} client's command, or null. */
+  @Nullable CompletableFuture<OwnedBytes> forwardedReply;
+
   /** Messages to the running command's own client, which must follow the command's reply. */
   private final List<OwnedBytes> ownMessages = new ArrayList<>();
 

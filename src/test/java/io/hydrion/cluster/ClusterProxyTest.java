@@ -1,6 +1,7 @@
 package io.hydrion.cluster;
 
 import static io.hydrion.cluster.LocalQuorums.deliveredTopology;
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
@@ -15,6 +16,7 @@ import io.hydrion.protocol.spec.ScatterPolicy;
 import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.TestSocket;
+import io.hydrion.util.Slots;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -430,6 +432,50 @@ class ClusterProxyTest extends TwoNodes {
       assertThat(call(first, "FUNCTION KILL")).startsWith("BUSY");
       assertThat(call(first, "SCRIPT KILL")).isEqualTo("OK");
       assertThat(String.valueOf(caller.read())).contains("Script killed by user");
+    }
+  }
+
+  @Test
+  void scriptThatWaitsForItsThread_followsItsSlot() throws IOException {
+    String next = id(second);
+    String count = "local n = 0 while n < 1 do n = redis.call('incr', KEYS[1]) end return n";
+    callDirect(first, "CONFIG SET busy-reply-threshold 1");
+    try (TestSocket caller = new TestSocket(TestServers.proxyPort(first))) {
+      caller.send(
+          new String[] {"EVAL", "while true do end", "1", "b"},
+          new String[] {"EVAL", count, "1", "b"},
+          new String[] {"EVAL", count, "1", "b"});
+      awaitReply(first, "GET b", "BUSY");
+      var change = new TopologyChange.Assign(Slots.only(slot("b")), next, true);
+      Thread.ofPlatform().start(() -> authority.propose(change)); // it waits for the first script
+      await()
+          .atMost(AWAIT_TIMEOUT)
+          .until(
+              () -> !requireNonNull(TestServers.engine(first).cluster()).view().serves(slot("b")));
+      callDirect(first, "SCRIPT KILL");
+
+      assertThat(String.valueOf(caller.read())).contains("Script killed by user");
+      assertThat(caller.read(2)).containsExactly(1L, 2L);
+    }
+  }
+
+  @Test
+  void leave_isRefusedUnderLocks_whichItsMovesWouldWaitFor() {
+    try (Jedis client = connect(first)) {
+      assertThat(call(client, "EVAL redis.call('cluster','leave') 0")).contains("not allowed");
+      call(client, "MULTI");
+      assertThat(call(client, "CLUSTER LEAVE")).contains("not allowed");
+    }
+  }
+
+  @Test
+  void changeOfFunctions_doesNotOvertakeForwardedCalls() {
+    try (Jedis client = connect(first)) {
+      client.functionLoad(LIBRARY);
+      Pipeline pipeline = client.pipelined();
+      IntStream.range(0, 1000).forEach(i -> pipeline.fcall("f", List.of("a"), List.of()));
+      pipeline.functionDelete("lib");
+      assertThat(pipeline.syncAndReturnAll()).containsOnly(7L, "OK");
     }
   }
 

@@ -348,7 +348,7 @@ public final class Forwarder implements ClusterState.Forwarding {
         parts.forEach(call -> retries.add(new Pending(order, call)));
         return;
       }
-      epoch = topology.epoch();
+      epoch = inFlight == 0 ? topology.epoch() : Math.min(epoch, topology.epoch());
       inFlight += parts.size();
     }
     for (Call call : parts) {

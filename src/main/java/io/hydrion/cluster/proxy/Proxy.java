@@ -39,6 +39,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -306,9 +307,7 @@ public final class Proxy {
   private void forward(Request request, Forwarder forwarder) {
     TopologyView view = currentView.get();
     Topology topology = view.topology();
-    int[] found = {0};
-    request.route((each, i) -> found[0] = slot(each, i));
-    int slot = found[0];
+    int slot = slot(request);
     Kind kind = kind(request);
     // Wait for all earlier replies if the client's other commands on this slot may take a different
     // route: on a dedicated connection, or when the slot is local.
@@ -322,13 +321,50 @@ public final class Proxy {
     } else {
       Call call;
       try {
-        call = call(request, kind, slot, isAlone);
+        call = call(request, kind, slot, waits -> delivery(request, waits || isAlone));
       } catch (ReplyTooLargeException e) {
         delivery(request, isAlone).accept(OwnedBytes.wrap(Forwarder.NO_MEMORY));
         return;
       }
       forwarder.send(call, topology);
     }
+  }
+
+  /**
+   * Forwards a command that was admitted here, but was refused when it got its own thread. If the
+   * slot is still this node's, it comes back on another connection, where it can wait.
+   *
+   * @return its reply; null if the client should get the refusal instead
+   */
+  public @Nullable CompletableFuture<OwnedBytes> forwardOffloaded(Request request, String refusal) {
+    Session session = request.session();
+    if (!serves(session)
+        || stays(request)
+        || !(isRedirection(refusal) || FailoverWait.isOutage(refusal))) {
+      return null;
+    } else if (session.isInTransaction()
+        && (session.watched().watchedKeys() > 0 || session.watched().isDirty())) {
+      return CompletableFuture.completedFuture(Forwarder.aborted(ForwardedClient.of(session)));
+    }
+    CompletableFuture<OwnedBytes> reply = new CompletableFuture<>();
+    Forwarder forwarder = forwarder(session);
+    if (!request.command().has(CommandFlags.READONLY)) {
+      forwarder.recordWrite();
+    }
+    try {
+      Call call = call(request, Kind.LONG, slot(request), waits -> reply::complete);
+      forwarder.send(call, forwarder.newest());
+    } catch (ReplyTooLargeException e) {
+      reply.complete(OwnedBytes.wrap(Forwarder.NO_MEMORY));
+    }
+    return reply;
+  }
+
+  /** The slot by which a command is routed; 0 if it has no keys. */
+  private int slot(Request request) {
+    int[] found = {0};
+    request.route((each, i) -> found[0] = slot(each, i));
+    return found[0];
   }
 
   /** The slot by which a key is routed. All keys of a replication group stay together. */
@@ -362,7 +398,7 @@ public final class Proxy {
     }
     Call call;
     try {
-      call = call(request, Kind.WATCH, slots.nextSetBit(0), true);
+      call = call(request, Kind.WATCH, slots.nextSetBit(0), waits -> delivery(request, true));
     } catch (ReplyTooLargeException e) {
       delivery(request, true).accept(OwnedBytes.wrap(Forwarder.NO_MEMORY));
       return;
@@ -377,7 +413,13 @@ public final class Proxy {
     }
   }
 
-  private Call call(Request request, Kind kind, int slot, boolean suspends) {
+  /**
+   * Encodes a command or transaction.
+   *
+   * @param deliveries returns the receiver of the reply, given whether the client must wait for it
+   */
+  private Call call(
+      Request request, Kind kind, int slot, Function<Boolean, Consumer<OwnedBytes>> deliveries) {
     Session session = request.session();
     Transaction transaction = session.transaction();
     long queued = transaction == null ? 0 : transaction.memory() + transaction.memory() / 64;
@@ -387,11 +429,11 @@ public final class Proxy {
     int selected = selectedAfter(request);
     boolean isRepeatable = isRepeatable(request);
     if (selected == DatabaseArguments.UNKNOWN) {
-      Consumer<OwnedBytes> then = delivery(request, suspends);
+      Consumer<OwnedBytes> then = deliveries.apply(false);
       return new Call(
           ForwardedClient.of(session), kind, slot, null, isRepeatable, bytes, count, then);
     }
-    Consumer<OwnedBytes> delivery = delivery(request, true);
+    Consumer<OwnedBytes> delivery = deliveries.apply(true);
     Consumer<OwnedBytes> then =
         reply -> {
           // An array reply means that EXEC ran.
