@@ -2,20 +2,17 @@ package io.hydrion.store;
 
 import static java.util.Objects.requireNonNull;
 
-import io.hydrion.memory.NoMemoryException;
-import io.hydrion.memory.SlabAllocator;
 import io.hydrion.memory.Span;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DedicatedArenas;
-import io.hydrion.store.arena.DefragStep;
 import io.hydrion.store.object.ObjectType;
 import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.object.Value;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.PaddedLongs;
 import io.hydrion.util.Slots;
 import java.nio.ByteBuffer;
-import java.util.BitSet;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
@@ -39,6 +36,10 @@ public final class Partition {
 
   /** The minimum size of a large value, which takes some milliseconds to encode. */
   private static final int LARGE = 512 * 1024;
+
+  // The indexes in `counts`: the keys in memory, and the bytes in use.
+  private static final int KEYS = 0;
+  private static final int BYTES = 1;
 
   private final Shard shard;
 
@@ -76,12 +77,12 @@ public final class Partition {
   /** The blessed keys that are in memory. */
   final BlessedCounts blessed;
 
+  private final RecordWriter writer;
   private final PartitionScanner scanner;
   private final PartitionCopier copier = new PartitionCopier(this);
   private final LargeStrings largeStrings = new LargeStrings(this);
 
-  private int size;
-  private long memory;
+  private final PaddedLongs counts = new PaddedLongs(2);
 
   /** The on-disk part of this partition. Null until a value is first moved to disk. */
   private volatile @Nullable ColdKeys cold;
@@ -90,9 +91,6 @@ public final class Partition {
   private int redis88Values;
   private boolean mayHaveConsumers;
   private boolean isDropped;
-
-  /** The slots that have held a value with overflow blocks since they were last empty. */
-  private final BitSet linkedSlots = new BitSet();
 
   /**
    * @param seed the secret seed for hashing the members of collections
@@ -107,7 +105,12 @@ public final class Partition {
     expiries = ExpiryIndex.ofKeys(slots);
     fieldExpiries = ExpiryIndex.ofFields(slots);
     blessed = new BlessedCounts(slots);
+    writer = new RecordWriter(this, objects, slots);
     scanner = new PartitionScanner(this, slots);
+  }
+
+  RecordWriter writer() {
+    return writer;
   }
 
   /** Returns the helper that scans, samples and expires this partition's keys. */
@@ -133,7 +136,7 @@ public final class Partition {
   /** The number of keys, including expired ones that have not been removed yet. */
   public int size() {
     ColdKeys disk = cold;
-    return size + (disk != null ? disk.absent().count() : 0);
+    return inMemory(false) + (disk != null ? disk.absent().count() : 0);
   }
 
   /**
@@ -141,7 +144,7 @@ public final class Partition {
    * keys with an expiry.
    */
   public int inMemory(boolean volatileOnly) {
-    return volatileOnly ? expiries.size() : size;
+    return volatileOnly ? expiries.size() : (int) counts.get(KEYS);
   }
 
   /** Like {@link #inMemory}, but without the blessed keys. */
@@ -262,11 +265,11 @@ public final class Partition {
 
   /** Bytes used by records and tables, without {@link #BYTES_PER_SLOT}. */
   public long memory() {
-    return memory;
+    return counts.get(BYTES);
   }
 
   void addMemory(long delta) {
-    memory += delta;
+    counts.addAndGet(BYTES, delta);
     shard.addMemory(delta);
   }
 
@@ -310,15 +313,6 @@ public final class Partition {
   Arena arenaOf(Entry entry) {
     int own = OverflowBlocks.ownArena(entry.chunk, entry.valueOffset);
     return own == 0 ? arena : requireNonNull(ownArenas.get(own));
-  }
-
-  /** Frees everything that an entry's value has outside its record. */
-  private void releaseOverflow(Entry entry) {
-    if (!entry.isObject()) {
-      AggregateValue.of(this, entry).release();
-    } else if (entry.handle() != ObjectTable.NONE) {
-      objects.remove(entry.handle()).free();
-    }
   }
 
   /** Returns a record's collection or object, or null if it holds a string. */
@@ -534,7 +528,7 @@ public final class Partition {
     long fieldsAt = keep ? entry.fieldsExpireAt() : NEVER;
     byte[] contentType =
         keep && encoding == Encoding.EDITED && entry.exists() ? entry.contentType() : Bytes.EMPTY;
-    store(entry, type, encoding, n, expireAt, fieldsAt, access, keep, contentType);
+    writer.store(entry, type, encoding, n, expireAt, fieldsAt, access, keep, contentType);
   }
 
   /**
@@ -543,213 +537,8 @@ public final class Partition {
    */
   public void storeTyped(
       Entry entry, int n, byte[] contentType, long expireAt, int access, boolean keep) {
-    store(entry, ValueType.STRING, Encoding.RAW, n, expireAt, NEVER, access, keep, contentType);
-  }
-
-  void store(
-      Entry entry,
-      ValueType type,
-      Encoding encoding,
-      int n,
-      long expireAt,
-      long fieldsExpireAt,
-      int access,
-      boolean keep,
-      byte[] contentType) {
-    ValueType old = entry.exists() ? entry.type() : type;
-    long from =
-        entry.exists() && (entry.isString() || !keep)
-            ? SizeHistogram.sizeOf(this, entry)
-            : SizeHistogram.NONE;
-    if (contentType.length == 0) {
-      storeMarked(entry, type, encoding, n, expireAt, fieldsExpireAt, access, keep);
-    } else {
-      int total = n + Short.BYTES + contentType.length;
-      storeMarked(entry, type, Encoding.RAW, total, expireAt, NEVER, access, keep);
-      int at = entry.valueOffset + n;
-      Buffers.putShort(entry.chunk, at, contentType.length);
-      Buffers.copy(contentType, 0, entry.chunk, at + Short.BYTES, contentType.length);
-      entry.reshape(type.id() | Encoding.TYPED.id() << 4, n);
-    }
-    sizes.replace(old, from, type, type == ValueType.STRING ? n : SizeHistogram.NONE);
-  }
-
-  private void storeMarked(
-      Entry entry,
-      ValueType type,
-      Encoding encoding,
-      int n,
-      long expireAt,
-      long fieldsExpireAt,
-      int access,
-      boolean keep) {
-    int layout = type.id() | encoding.id() << 4;
-    if (encoding == Encoding.LINKED) {
-      linkedSlots.set(entry.slot & slotMask);
-    }
-    boolean requiredRedis88 = entry.requiresRedis88();
-    if (!requiredRedis88 && type != ValueType.ARRAY) {
-      storeRecord(entry, layout, n, expireAt, fieldsExpireAt, access, keep);
-      return;
-    }
-    boolean requiresRedis88 = requiredRedis88;
-    setRequiresRedis88(entry, false);
-    try {
-      storeRecord(entry, layout, n, expireAt, fieldsExpireAt, access, keep);
-      requiresRedis88 = keep || type == ValueType.ARRAY;
-    } finally {
-      setRequiresRedis88(entry, requiresRedis88);
-    }
-  }
-
-  private void storeRecord(
-      Entry entry,
-      int layout,
-      int n,
-      long expireAt,
-      long fieldsExpireAt,
-      int access,
-      boolean keep) {
-    assert shard.isHeld();
-    beforeChange(entry);
-    if (keep && entry.exists() && !entry.isPlain()) {
-      throw new IllegalStateException("the value has not been loaded");
-    }
-    ColdKeys disk = cold;
-    if (disk != null) {
-      disk.store(entry, () -> place(entry, layout, n, expireAt, fieldsExpireAt, access, keep));
-    } else {
-      place(entry, layout, n, expireAt, fieldsExpireAt, access, keep);
-    }
-  }
-
-  private void place(
-      Entry entry,
-      int layout,
-      int n,
-      long expireAt,
-      long fieldsExpireAt,
-      int access,
-      boolean keep) {
-    int flags = Entry.flagsFor(entry.keyLength, n, expireAt, fieldsExpireAt) | epochs;
-    int bytes = Entry.recordBytes(flags, entry.keyLength, n);
-    if (bytes < 0 || bytes > Arena.BLOCK_MAX) {
-      throw new NoMemoryException("a record holds at most 2 GiB");
-    }
-    if (entry.address == 0) {
-      insert(entry, layout, n, expireAt, fieldsExpireAt, access, bytes);
-      return;
-    }
-    int oldBytes = entry.recordBytes();
-    boolean releases = !keep && (entry.isLinked() || entry.isObject());
-    if (entry.flags() == flags
-        && Arena.blockBytes(bytes) == Arena.blockBytes(oldBytes)
-        && !largeStrings.hasOffer()
-        && arena.isWritable(entry.address, bytes)) {
-      if (releases) {
-        releaseOverflow(entry);
-      }
-      entry.reshape(layout, n);
-      arena.wipe(entry.address, bytes, oldBytes);
-      if (expireAt != NEVER) {
-        entry.storeExpireAt(expireAt);
-        expiries.lowerDeadline(entry.slot & slotMask, expireAt);
-      }
-      if (fieldsExpireAt != NEVER) {
-        entry.storeFieldsExpireAt(fieldsExpireAt);
-        fieldExpiries.lowerDeadline(entry.slot & slotMask, fieldsExpireAt);
-      }
-      return;
-    }
-    int address = allocateFor(entry, layout, expireAt, fieldsExpireAt, bytes);
-    if (releases) {
-      releaseOverflow(entry);
-    }
-    replace(entry, layout, n, expireAt, fieldsExpireAt, address, oldBytes, keep);
-  }
-
-  private void insert(
-      Entry entry,
-      int typeAndEncoding,
-      int n,
-      long expireAt,
-      long fieldsExpireAt,
-      int access,
-      int bytes) {
-    int local = entry.slot & slotMask;
-    if (keys.size(local) >= KeyIndex.SLOT_KEYS_MAX) {
-      throw new NoMemoryException("a slot holds at most " + KeyIndex.SLOT_KEYS_MAX + " keys");
-    }
-    int address = allocateFor(entry, typeAndEncoding, expireAt, fieldsExpireAt, bytes);
-    entry.position = keys.insert(local, KeyIndex.element(entry.hash, address));
-    ByteBuffer chunk = arena.chunk(address);
-    int at = arena.offset(address);
-    entry.create(chunk, at, address, typeAndEncoding, access, n, expireAt, fieldsExpireAt, epochs);
-    size++;
-  }
-
-  /**
-   * Allocates a block for a key's record, and adds the key to the expiry indexes if it or its hash
-   * fields expire.
-   */
-  private int allocateFor(Entry entry, int layout, long expireAt, long fieldsExpireAt, int bytes) {
-    int address = largeStrings.adoptOffered(bytes);
-    if (address == 0) {
-      // A client chooses the length of a string, and nothing has changed before it is allocated.
-      boolean isTried = bytes > SlabAllocator.SMALL_MAX && (layout & 0xf) == ValueType.STRING.id();
-      address = isTried ? largeStrings.allocate(bytes) : arena.allocate(bytes);
-    }
-    long element = KeyIndex.element(entry.hash, address);
-    if (expireAt != NEVER) {
-      expiries.add(arena, entry.slot & slotMask, element, expireAt);
-    }
-    if (fieldsExpireAt != NEVER) {
-      fieldExpiries.add(arena, entry.slot & slotMask, element, fieldsExpireAt);
-    }
-    return address;
-  }
-
-  private void removeDeadlines(int slot, long element, boolean ofKey, boolean ofFields) {
-    if (ofKey) {
-      expiries.remove(slot & slotMask, element);
-    }
-    if (ofFields) {
-      fieldExpiries.remove(slot & slotMask, element);
-    }
-  }
-
-  private void replace(
-      Entry entry,
-      int typeAndEncoding,
-      int n,
-      long expireAt,
-      long fieldsExpireAt,
-      int address,
-      int oldBytes,
-      boolean keep) {
-    boolean hadExpiry = entry.hasExpiry();
-    boolean hadFieldExpiry = entry.hasFieldExpiry();
-    long oldElement = entry.element();
-    int oldAddress = entry.address;
-    int oldValueOffset = entry.valueOffset;
-    int kept = keep ? Math.min(n, entry.valueLength) : 0;
-    ByteBuffer from = arena.chunk(oldAddress);
-    ByteBuffer into = arena.chunk(address);
-    int at = arena.offset(address);
-    boolean isBlessed = entry.isBlessed();
-    blessed.count(entry, -1);
-    entry.create(
-        into, at, address, typeAndEncoding, entry.access(), n, expireAt, fieldsExpireAt, epochs);
-    if (isBlessed) {
-      entry.setBlessed(true);
-      blessed.count(entry, 1);
-    }
-    Buffers.copy(from, oldValueOffset, entry.chunk, entry.valueOffset, kept);
-    arena.free(oldAddress, oldBytes);
-    keys.replace(entry.slot & slotMask, entry.position, KeyIndex.element(entry.hash, address));
-    if (hadExpiry || hadFieldExpiry) {
-      removeDeadlines(entry.slot, oldElement, hadExpiry, hadFieldExpiry);
-    }
+    writer.store(
+        entry, ValueType.STRING, Encoding.RAW, n, expireAt, NEVER, access, keep, contentType);
   }
 
   /** Sets when the entry's key expires; {@link #NEVER} removes the expiry. */
@@ -769,7 +558,7 @@ public final class Partition {
    */
   void storeLike(Entry to, Entry from, long expireAt, long fieldsAt, int access, boolean keep) {
     byte[] contentType = from.contentType();
-    store(
+    writer.store(
         to,
         from.type(),
         from.encoding(),
@@ -840,37 +629,16 @@ public final class Partition {
 
   /** Deletes the entry's key and record; the entry must be looked up again before it is stored. */
   public void delete(Entry entry) {
-    assert shard.isHeld();
-    beforeChange(entry);
-    ColdKeys disk = cold;
-    if (disk != null) {
-      disk.beforeDelete(entry);
-    }
-    blessed.count(entry, -1);
-    setRequiresRedis88(entry, false);
-    int local = entry.slot & slotMask;
-    assert keys.at(local, entry.position) == entry.element();
-    sizes.change(entry.type(), SizeHistogram.sizeOf(this, entry), SizeHistogram.NONE);
-    if (entry.isLinked() || entry.isObject()) {
-      releaseOverflow(entry);
-    }
-    removeDeadlines(entry.slot, entry.element(), entry.hasExpiry(), entry.hasFieldExpiry());
-    keys.remove(local, entry.position);
-    if (keys.size(local) == 0) {
-      linkedSlots.clear(local);
-    }
-    arena.free(entry.address, entry.recordBytes());
-    entry.absent();
-    if (--size == 0) {
-      reset();
-    }
+    writer.delete(entry);
   }
 
-  /** Resets the expiry indexes of a partition that has become empty. */
-  private void reset() {
-    assert arena.reservedBytes() == 0;
-    expiries = ExpiryIndex.ofKeys(slotMask + 1);
-    fieldExpiries = ExpiryIndex.ofFields(slotMask + 1);
+  /** Counts an added or a deleted record. An empty partition starts with new expiry indexes. */
+  void addKeys(int delta) {
+    if (counts.addAndGet(KEYS, delta) == 0) {
+      assert arena.reservedBytes() == 0;
+      expiries = ExpiryIndex.ofKeys(slotMask + 1);
+      fieldExpiries = ExpiryIndex.ofFields(slotMask + 1);
+    }
   }
 
   /**
@@ -899,7 +667,7 @@ public final class Partition {
     ownArenas.forEach(Arena::clear);
   }
 
-  // ---- defragmentation
+  // ---- for the helpers
 
   KeyIndex keys() {
     return keys;
@@ -907,48 +675,6 @@ public final class Partition {
 
   DedicatedArenas ownArenas() {
     return ownArenas;
-  }
-
-  /** Whether a slot may have values with blocks outside their records. */
-  boolean hasLinked(int local) {
-    return linkedSlots.get(local);
-  }
-
-  /** Moves a slot's index tables out of the chunks that defragmentation is evacuating. */
-  void relocateTables(int local, DefragStep step) {
-    keys.relocate(local, step);
-    expiries.relocate(local, step);
-    fieldExpiries.relocate(local, step);
-    ColdKeys disk = cold;
-    if (disk != null) {
-      disk.relocateTables(local, step);
-    }
-  }
-
-  /**
-   * Moves a record out of a chunk that defragmentation is evacuating. Snapshots do not treat this
-   * as a change.
-   */
-  void relocateRecord(Entry entry, DefragStep step) {
-    int bytes = entry.recordBytes();
-    long old = entry.element();
-    long moved = KeyIndex.element(entry.hash, arena.relocate(entry.address, bytes, step));
-    if (moved == old) {
-      return;
-    }
-    int local = entry.slot & slotMask;
-    keys.replace(local, entry.position, moved);
-    if (entry.hasExpiry()) {
-      expiries.replace(local, old, moved);
-    }
-    if (entry.hasFieldExpiry()) {
-      fieldExpiries.replace(local, old, moved);
-    }
-    ColdKeys disk = cold;
-    if (disk != null) {
-      disk.relocated(local, old, moved);
-    }
-    load(entry, entry.slot, moved);
   }
 
   /** Points the entry at the record that an element of a slot's index refers to. */

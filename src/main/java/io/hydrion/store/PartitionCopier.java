@@ -55,8 +55,18 @@ public final class PartitionCopier {
     value.copyTo(built);
     int n = value.rootBytes();
     long fieldsAt = from.fieldsExpireAt();
-    partition.store(
-        to, from.type(), Encoding.LINKED, n, from.expireAt(), fieldsAt, access, false, Bytes.EMPTY);
+    partition
+        .writer()
+        .store(
+            to,
+            from.type(),
+            Encoding.LINKED,
+            n,
+            from.expireAt(),
+            fieldsAt,
+            access,
+            false,
+            Bytes.EMPTY);
     putRoot(to, built.root(), built.isOwn() ? built.arena() : null);
     to.setAccess(access);
     partition.setRequiresRedis88(to, from.requiresRedis88());

@@ -100,14 +100,14 @@ final class PartitionDefrag {
   }
 
   private void visitBucket(DefragStep step) {
-    boolean hasLinked = partition.hasLinked(slot);
+    boolean hasLinked = partition.writer().hasLinked(slot);
     if (partition.slotSize(slot) == 0 || !(evacuatesShared || hasLinked)) {
       slot++;
       cursor = 0;
       return;
     }
     if (cursor == 0) {
-      partition.relocateTables(slot, step);
+      partition.writer().relocateTables(slot, step);
     }
     bucket.clear();
     if (cursor == 0 && !hasLinked && partition.slotSize(slot) <= WHOLE_SLOT_KEYS_MAX) {
@@ -137,7 +137,7 @@ final class PartitionDefrag {
   }
 
   private void visitKey(DefragStep step) {
-    partition.relocateRecord(entry, step);
+    partition.writer().relocateRecord(entry, step);
     if (!entry.isLinked()) {
       return;
     }

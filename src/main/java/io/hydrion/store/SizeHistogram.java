@@ -1,6 +1,7 @@
 package io.hydrion.store;
 
 import io.hydrion.util.Buffers;
+import io.hydrion.util.PaddedLongs;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,7 +18,7 @@ final class SizeHistogram {
    */
   static final int BINS = 65;
 
-  private final int[] @Nullable [] byType = new int[ValueType.values().length][];
+  private final @Nullable PaddedLongs[] byType = new PaddedLongs[ValueType.values().length];
 
   private static int bin(long size) {
     return 64 - Long.numberOfLeadingZeros(size);
@@ -40,16 +41,16 @@ final class SizeHistogram {
     int old = bin(from);
     int now = bin(to);
     if (old != now) {
-      int[] bins = byType[type.ordinal()];
+      PaddedLongs bins = byType[type.ordinal()];
       if (bins == null) {
-        bins = new int[BINS];
+        bins = new PaddedLongs(BINS);
         byType[type.ordinal()] = bins;
       }
       if (from != NONE) {
-        bins[old]--;
+        bins.addAndGet(old, -1);
       }
       if (to != NONE) {
-        bins[now]++;
+        bins.addAndGet(now, 1);
       }
     }
   }
@@ -66,11 +67,11 @@ final class SizeHistogram {
 
   /** Adds one type's histogram to {@code sums}, bin by bin. */
   void addTo(long[] sums, ValueType type) {
-    int[] bins = byType[type.ordinal()];
+    PaddedLongs bins = byType[type.ordinal()];
     // Only strings can be empty. Collections have size 0 only briefly, while being created or
     // deleted.
     for (int i = type == ValueType.STRING ? 0 : 1; bins != null && i < BINS - 1; i++) {
-      sums[i] += bins[i];
+      sums[i] += bins.get(i);
     }
   }
 }

@@ -74,8 +74,12 @@ public final class Arena {
   /** The size of the largest block so far in a shared chunk. */
   private int largest;
 
-  private long usedBytes;
-  private long freeBytes;
+  /**
+   * The bytes of all blocks and free ranges. Unlike the bytes in use, they change only with the
+   * chunks, so most allocations write nothing to this object, which all cores read.
+   */
+  private long capacityBytes;
+
   private long reservedBytes;
   private LongConsumer account;
 
@@ -116,13 +120,14 @@ public final class Arena {
   /** Transfers the accounting of this arena's memory to another account. */
   public void moveTo(LongConsumer toAccount) {
     endEvacuation();
-    account.accept(-usedBytes);
+    account.accept(-usedBytes());
     account = toAccount;
-    account.accept(usedBytes);
+    account.accept(usedBytes());
   }
 
-  private void use(long bytes) {
-    usedBytes += bytes;
+  /** Counts a block that has a chunk to itself, or with a negative size, its end. */
+  private void useDedicated(long bytes) {
+    capacityBytes += bytes;
     account.accept(bytes);
   }
 
@@ -132,7 +137,7 @@ public final class Arena {
 
   /** Bytes of blocks in use. */
   public long usedBytes() {
-    return usedBytes;
+    return capacityBytes - free.bytes();
   }
 
   /** Bytes of all chunks. */
@@ -209,14 +214,15 @@ public final class Arena {
       if (fresh == null) {
         return 0;
       } else if (fresh.isDedicated()) {
-        use(size);
+        useDedicated(size);
         return fresh.address;
       }
       address = free.take(units);
     }
-    largest = Math.max(largest, size);
-    freeBytes -= size;
-    use(size);
+    if (size > largest) {
+      largest = size;
+    }
+    account.accept(size);
     return address;
   }
 
@@ -233,7 +239,7 @@ public final class Arena {
       return 0;
     }
     span.retain().setUse(Span.Use.DATA);
-    use(blockBytes(bytes));
+    useDedicated(blockBytes(bytes));
     return addChunk(span, offset - span.offset(), 0).address;
   }
 
@@ -260,7 +266,7 @@ public final class Arena {
     }
     ArenaChunk chunk = chunkOf(address);
     release(chunk, address, blockBytes(bytes));
-    if (usedBytes == 0) {
+    if (usedBytes() == 0) {
       clear();
     } else if (chunk.usedUnits == 0 && !isSpare(chunk)) {
       removeChunk(chunk);
@@ -277,8 +283,10 @@ public final class Arena {
   }
 
   private void release(ArenaChunk chunk, int address, int size) {
-    use(-size);
-    if (!chunk.isDedicated()) {
+    if (chunk.isDedicated()) {
+      useDedicated(-size);
+    } else {
+      account.accept(-size);
       // Calling chunk() makes a running snapshot copy the block before free list links overwrite
       // it.
       ByteBuffer buffer = chunk(address);
@@ -287,7 +295,6 @@ public final class Arena {
       } else {
         assert SlabAllocator.poison(buffer, offset(address), size);
       }
-      freeBytes += size;
       chunk.usedUnits -= size >> SizeClasses.UNIT_SHIFT;
       free.add(chunk, address & UNIT_MASK, size >> SizeClasses.UNIT_SHIFT);
     }
@@ -300,7 +307,7 @@ public final class Arena {
 
   /** Frees all blocks at once. */
   public void clear() {
-    use(-usedBytes);
+    account.accept(-usedBytes());
     for (int i = 1; i < indexes; i++) {
       ArenaChunk chunk = chunks[i];
       if (chunk != null) {
@@ -310,7 +317,7 @@ public final class Arena {
       }
     }
     indexes = 1;
-    freeBytes = 0;
+    capacityBytes = 0;
     reservedBytes = 0;
     free.clear();
     unusedIndexes.clear();
@@ -327,8 +334,8 @@ public final class Arena {
         indexes - unusedIndexes.size() > CHUNKS_MAX / 16 || blockBytes > CHUNK_USUAL / 16
             ? CHUNK_LARGE
             : CHUNK_USUAL;
-    int least = Math.clamp(usedBytes, CHUNK_FIRST, CHUNK_SMALL);
-    return Integer.highestOneBit(Math.clamp(usedBytes / 16, least, most))
+    int least = Math.clamp(usedBytes(), CHUNK_FIRST, CHUNK_SMALL);
+    return Integer.highestOneBit(Math.clamp(usedBytes() / 16, least, most))
         - SlabAllocator.ARRAY_HEADER;
   }
 
@@ -357,7 +364,7 @@ public final class Arena {
     ArenaChunk chunk = addChunk(span, 0, units);
     if (units > 0) {
       free.add(chunk, 0, units);
-      freeBytes += (long) units << SizeClasses.UNIT_SHIFT;
+      capacityBytes += (long) units << SizeClasses.UNIT_SHIFT;
     }
     return chunk;
   }
@@ -405,14 +412,14 @@ public final class Arena {
     int bytes = chunk.span.length();
     return !chunk.isDedicated()
         && !chunk.isEvacuating
-        && freeBytes < bytes + bytes / 2
+        && free.bytes() < bytes + bytes / 2
         && bytes <= chunkBytes(0);
   }
 
   private void removeChunk(ArenaChunk chunk) {
     int index = chunk.address >>> CHUNK_SHIFT;
-    free.setEvacuating(chunk, true);
-    freeBytes -= (long) chunk.units << SizeClasses.UNIT_SHIFT;
+    free.remove(chunk);
+    capacityBytes -= (long) chunk.units << SizeClasses.UNIT_SHIFT;
     reservedBytes -= chunk.span.length();
     chunks[index] = null;
     buffers[index] = null;
@@ -445,23 +452,23 @@ public final class Arena {
    * Whether the arena is fragmented enough to justify a defragmentation pass at this effort level.
    */
   public boolean isFragmented(Effort effort) {
-    return usedBytes > 0
+    return usedBytes() > 0
         && (effort == Effort.EVERYTHING || image == null || image.isClosed())
         && fragmentation.isWorthAPass(
-            effort, freeBytes, usedBytes / 20 + Math.max(CHUNK_SMALL, chunkBytes(largest)));
+            effort, free.bytes(), usedBytes() / 20 + Math.max(CHUNK_SMALL, chunkBytes(largest)));
   }
 
   /** Records the arena's current size, for {@link #isResizing}. */
   public void sampleSize() {
     earlierBytes = sampledBytes;
-    sampledBytes = usedBytes;
+    sampledBytes = usedBytes();
   }
 
   /**
    * Whether the arena has grown or shrunk by more than 1/64 since the second-to-last size sample.
    */
   public boolean isResizing() {
-    return Math.abs(usedBytes - earlierBytes) > usedBytes / 64;
+    return Math.abs(usedBytes() - earlierBytes) > usedBytes() / 64;
   }
 
   /**
@@ -482,7 +489,7 @@ public final class Arena {
       quota -= (long) chosen.get(count).usedUnits << SizeClasses.UNIT_SHIFT;
     }
     chosen.subList(count, chosen.size()).clear();
-    fragmentation.beginPass(freeBytes);
+    fragmentation.beginPass(free.bytes());
     bookmark = 0;
     if (count == 0) {
       endEvacuation();
@@ -552,7 +559,7 @@ public final class Arena {
         free.setEvacuating(chunk, false);
       }
     }
-    fragmentation.endPass(freeBytes);
+    fragmentation.endPass(free.bytes());
   }
 
   /**

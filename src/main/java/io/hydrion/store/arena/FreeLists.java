@@ -1,6 +1,7 @@
 package io.hydrion.store.arena;
 
 import io.hydrion.util.Blocks;
+import io.hydrion.util.PaddedLongs;
 import java.util.Arrays;
 
 /**
@@ -15,27 +16,41 @@ final class FreeLists {
    *   4 bytes   address of the previous one; undefined in the first
    *   4 bytes   its number of units, which is also in its last 4 bytes; absent if that is 1
    * Blocks in use have no header. The chunk's bitmap tells whether a neighbor is free.
+   *
+   * The latest freed ranges wait on a short stack before they are coalesced. A queue usually frees
+   * the adjacent range next, and a full cache usually allocates the size that it has just freed.
+   * Neither then touches the lists or the bitmap, whose cache lines another core may have.
    */
   private static final int NEXT = 0;
   private static final int PREVIOUS = 4;
   private static final int UNITS = 8;
 
+  private static final int PENDING_MAX = 16;
+
+  // The indexes in `state`. A pending range has its address in the upper half, and its units.
+  private static final int FREE_UNITS = 0;
+  private static final int PENDING_COUNT = 1;
+  private static final int PENDING = 2;
+
   private final Arena arena;
   private final int[] heads = new int[SizeClasses.COUNT];
   private final long[] nonEmpty = new long[(SizeClasses.COUNT + 63) >> 6];
 
-  // The most recently freed range is not yet in a free list, because a queue workload usually frees
-  // the adjacent range next.
-  private int pendingAddress;
-  private int pendingUnits;
+  private final PaddedLongs state = new PaddedLongs(PENDING + PENDING_MAX);
 
   FreeLists(Arena arena) {
     this.arena = arena;
   }
 
+  /** The unused bytes of all shared chunks, including those that are being evacuated. */
+  long bytes() {
+    return state.get(FREE_UNITS) << SizeClasses.UNIT_SHIFT;
+  }
+
   /** Empties all free lists. */
   void clear() {
-    pendingUnits = 0;
+    state.set(FREE_UNITS, 0);
+    state.set(PENDING_COUNT, 0);
     Arrays.fill(heads, 0);
     Arrays.fill(nonEmpty, 0);
   }
@@ -49,11 +64,24 @@ final class FreeLists {
     return smallestClass(units) >= 0;
   }
 
-  /**
-   * Allocates a block from the end of the smallest free extent that fits. Returns its address, or 0
-   * if none fits.
-   */
+  /** Allocates a block. Returns its address, or 0 if no free range is large enough. */
   int take(int units) {
+    long last = lastPending();
+    int address = (int) (last >>> 32);
+    if ((int) last == units && !arena.chunkOf(address).isEvacuating) {
+      state.addAndGet(PENDING_COUNT, -1);
+    } else {
+      address = cut(units);
+    }
+    if (address != 0) {
+      arena.chunkOf(address).usedUnits += units;
+      state.addAndGet(FREE_UNITS, -units);
+    }
+    return address;
+  }
+
+  /** Cuts a block from the end of the smallest extent that fits; returns its address, or 0. */
+  private int cut(int units) {
     addPending();
     int sizeClass = smallestClass(units);
     if (sizeClass < 0) {
@@ -73,7 +101,6 @@ final class FreeLists {
       }
     }
     chunk.flip(start + rest, units);
-    chunk.usedUnits += units;
     return extent + rest;
   }
 
@@ -82,22 +109,51 @@ final class FreeLists {
    * bitmap lies between them.
    */
   void add(ArenaChunk chunk, int from, int units) {
+    state.addAndGet(FREE_UNITS, units);
     int address = chunk.address + from;
-    if (address + units == pendingAddress) {
-      pendingAddress = address;
-    } else if (address != pendingAddress + pendingUnits) {
-      addPending();
-      pendingAddress = address;
+    long last = lastPending();
+    int lastAddress = (int) (last >>> 32);
+    if (address + units == lastAddress) {
+      setLastPending(address, (int) last + units);
+    } else if (address == lastAddress + (int) last) {
+      setLastPending(lastAddress, (int) last + units);
+    } else {
+      if (state.get(PENDING_COUNT) == PENDING_MAX) {
+        coalesceLastPending();
+      }
+      state.addAndGet(PENDING_COUNT, 1);
+      setLastPending(address, units);
     }
-    pendingUnits += units;
+  }
+
+  /** Forgets a chunk that has no blocks. */
+  void remove(ArenaChunk chunk) {
+    setEvacuating(chunk, true);
+    state.addAndGet(FREE_UNITS, -chunk.units);
+  }
+
+  /** The range on top of the stack, or 0. */
+  private long lastPending() {
+    int count = (int) state.get(PENDING_COUNT);
+    return count == 0 ? 0 : state.get(PENDING + count - 1);
+  }
+
+  private void setLastPending(int address, int units) {
+    state.set(PENDING + (int) state.get(PENDING_COUNT) - 1, (long) address << 32 | units);
   }
 
   private void addPending() {
-    if (pendingUnits > 0) {
-      ArenaChunk chunk = arena.chunkOf(pendingAddress);
-      coalesce(chunk, pendingAddress - chunk.address, pendingUnits);
-      pendingUnits = 0;
+    while (state.get(PENDING_COUNT) > 0) {
+      coalesceLastPending();
     }
+  }
+
+  private void coalesceLastPending() {
+    long last = lastPending();
+    state.addAndGet(PENDING_COUNT, -1);
+    int address = (int) (last >>> 32);
+    ArenaChunk chunk = arena.chunkOf(address);
+    coalesce(chunk, address - chunk.address, (int) last);
   }
 
   private void coalesce(ArenaChunk chunk, int from, int units) {

@@ -2,6 +2,7 @@ package io.hydrion.store.arena;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.memory.Fragmentation.Effort;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestSeed;
@@ -12,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class ArenaTest {
@@ -90,6 +92,32 @@ class ArenaTest {
       blocks.replaceAll(b -> allocate(b.bytes, b.fill));
     }
     assertThat(arena.reservedBytes()).isEqualTo(reserved);
+  }
+
+  @Test
+  void blocksThatWereJustFreed_serveTheirOwnSizeFirst() {
+    List<Block> blocks = Stream.generate(() -> allocate(96, (byte) 1)).limit(1000).toList();
+    List<Block> freed = List.of(blocks.get(100), blocks.get(500), blocks.get(900));
+    freed.forEach(this::free);
+    for (Block block : freed.reversed()) {
+      assertThat(allocate(96, (byte) 2).address).isEqualTo(block.address);
+    }
+  }
+
+  @Test
+  void blockThatWasJustFreed_inAChunkThatIsEvacuated_isNotUsedAgain() {
+    List<Block> blocks = Stream.generate(() -> allocate(96, (byte) 1)).limit(1000).toList();
+    for (int i = 1; i < blocks.size(); i += 2) {
+      free(blocks.get(i));
+    }
+    assertThat(arena.beginEvacuation(Effort.EVERYTHING)).isTrue();
+    DefragStep step = new DefragStep();
+    step.begin(Integer.MAX_VALUE);
+    assertThat(arena.closeChosen(step)).isTrue();
+    Block block = blocks.get(500);
+    assertThat(arena.isEvacuating(block.address)).isTrue();
+    free(block);
+    assertThat(arena.isEvacuating(allocate(96, (byte) 2).address)).isFalse();
   }
 
   @Test
