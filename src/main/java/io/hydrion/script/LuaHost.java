@@ -87,7 +87,7 @@ final class LuaHost {
           out,
           (names, values) -> {
             setArguments(names, values);
-            return lua.run(script.chunk.load(lua), LuaFunction.NONE);
+            return script.chunk.load(lua).call(lua);
           });
     } finally {
       setArguments(null, null);
@@ -105,7 +105,7 @@ final class LuaHost {
 
   /** Runs a function, which gets its keys and arguments as two tables. */
   void call(ScriptRun run, LuaFunction function, int keys, RespWriter out) {
-    run(run, keys, out, (names, values) -> lua.run(function, names, values));
+    run(run, keys, out, (names, values) -> function.call(lua, names, values));
   }
 
   /** A script or function, given the keys and the other arguments of its call. */
@@ -128,10 +128,13 @@ final class LuaHost {
     current = run;
     try {
       running.begin(run);
-      LuaTable names = arguments(request, HEAD, HEAD + keys);
-      Object result =
-          LuaFunction.first(program.run(names, arguments(request, HEAD + keys, request.argc())));
-      reply(result, out);
+      // The arguments are charged to the program, so they are created within its run.
+      LuaFunction.Body main =
+          (state, none) ->
+              program.run(
+                  arguments(request, HEAD, HEAD + keys),
+                  arguments(request, HEAD + keys, request.argc()));
+      reply(LuaFunction.first(lua.run(LuaFunction.of(main), LuaFunction.NONE)), out);
     } catch (LuaError e) {
       if (run.isAbandoned()) {
         request.suspension().offload();

@@ -147,7 +147,8 @@ public final class LuaState {
 
   /** Creates a string and charges it to the program. The bytes must not change any more. */
   public LuaString newString(byte[] bytes) {
-    return charged(LuaString.of(bytes), bytes.length + 32L);
+    LuaString string = LuaString.of(bytes);
+    return string.isShared() ? string : charged(string, bytes.length + 32L);
   }
 
   /** Creates a Lua string from a copy of the byte range [from, to). */
@@ -166,7 +167,7 @@ public final class LuaState {
     account.reserve(bytes);
   }
 
-  /** Charges the size of a new object to the program, and returns the object. */
+  /** Charges the size of a new object to the program for as long as it lives, and returns it. */
   public <T> T charged(T object, long bytes) {
     account.charge(object, bytes);
     return object;
@@ -376,7 +377,7 @@ public final class LuaState {
   public @Nullable Object caught(LuaError error) {
     try {
       Object value = error.value();
-      return value instanceof LuaString s && s.length() > 1 ? newString(s.bytes()) : value;
+      return value instanceof LuaString s ? newString(s.bytes()) : value;
     } catch (LuaError outOfMemory) {
       return outOfMemory.value();
     }

@@ -58,6 +58,11 @@ public final class LuaString implements Comparable<LuaString> {
     return len == 0 ? EMPTY : SINGLE[a[off] & 0xff];
   }
 
+  /** Whether this is one of the short strings that exist only once, and are never collected. */
+  boolean isShared() {
+    return bytes.length <= 1;
+  }
+
   public int length() {
     return bytes.length;
   }

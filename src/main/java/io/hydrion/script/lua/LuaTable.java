@@ -48,6 +48,9 @@ public final class LuaTable {
   private @Nullable Object[] nodes = EMPTY;
   private int[] links = NO_LINKS;
 
+  /** The object to which both parts are charged. Replacing it releases that charge. */
+  private @Nullable Object storage;
+
   /** All hash nodes at or above this index are occupied. */
   private int free;
 
@@ -404,10 +407,7 @@ public final class LuaTable {
     @Nullable Object[] oldArray = array;
     @Nullable Object[] oldNodes = nodes;
     int size = nodeCount == 0 ? 0 : 1 << ceilLog2(nodeCount);
-    account.charge(
-        this,
-        Math.max(0, arraySize - oldArray.length) * (long) SLOT_BYTES
-            + Math.max(0, size - links.length) * (long) NODE_BYTES);
+    charge(bytes(oldArray.length, links.length), bytes(arraySize, size));
     if (arraySize != oldArray.length) {
       array = arraySize == 0 ? EMPTY : Arrays.copyOf(oldArray, arraySize);
     }
@@ -423,6 +423,20 @@ public final class LuaTable {
       if (oldNodes[i + 1] != null) {
         put(oldNodes[i], oldNodes[i + 1]);
       }
+    }
+  }
+
+  private static long bytes(int arraySize, int nodeCount) {
+    return (long) arraySize * SLOT_BYTES + (long) nodeCount * NODE_BYTES;
+  }
+
+  private void charge(long oldBytes, long newBytes) {
+    if (storage != null && newBytes >= oldBytes) {
+      account.charge(storage, newBytes - oldBytes);
+    } else {
+      Object replacement = new Object();
+      account.charge(replacement, newBytes);
+      storage = replacement;
     }
   }
 

@@ -127,7 +127,7 @@ final class MemoryAccount {
   }
 
   /**
-   * Counts bytes that belong to a new or growing object.
+   * Counts bytes until {@code holder} is collected, so it must not outlive them.
    *
    * @throws LuaError "not enough memory"; the bytes are not counted then
    */
