@@ -153,6 +153,9 @@ final class CommandCaller {
       throw ScriptErrors.raise(
           ScriptErrors.ofReply(lua, Objects.requireNonNull(current.killError())));
     }
+    if (called.has(CommandFlags.WRITE)) {
+      current.recordWriteTo(session.database());
+    }
     out.clear();
     executor.runNested(w, running, out);
     repliedBytes += out.length();
@@ -205,16 +208,7 @@ final class CommandCaller {
     } else if (current.isReadOnly && command.has(CommandFlags.WRITE | CommandFlags.MAY_REPLICATE)) {
       return "ERR Write commands are not allowed from read-only scripts.";
     }
-    String full = command.has(CommandFlags.DENYOOM) ? enterStore(current, request) : null;
-    if (full != null) {
-      return full;
-    }
-    boolean lacksMemory =
-        current.lacksMemory
-            && command.has(CommandFlags.DENYOOM)
-            && !current.hasWritten()
-            && !current.caller.isReplaying();
-    return error == null && lacksMemory ? Errors.OUT_OF_MEMORY : error;
+    return error == null && command.has(CommandFlags.DENYOOM) ? memoryError(current) : error;
   }
 
   /**
@@ -229,28 +223,21 @@ final class CommandCaller {
   }
 
   /**
-   * Checks a store's limits before the script's first write to it after a SELECT. The initial
-   * database is checked when the script starts.
-   *
-   * @return the error if the store is full, otherwise null
+   * Returns the error if the memory limits refuse a write to the selected database. The server's
+   * limit applies until the script's first write, and a store's until its first write there.
    */
-  private @Nullable String enterStore(ScriptRun current, Request request) {
+  private @Nullable String memoryError(ScriptRun current) {
     int database = session.database();
-    if (database == current.admittedDatabase
-        || request.isReplaying()
-        || current.session.isPrimary()) {
+    if (!current.lacksMemoryIn(database)) {
       return null;
     }
     NamedStore store = context.keyspace().stores().of(database);
-    if (store != null) {
-      String error = store.refusal();
-      if (error != null) {
-        store.count(NamedStore.Count.REJECTED_WRITES);
-        return error;
-      }
+    String error = store == null ? null : store.refusal();
+    // The dispatcher has counted the refusal by the store in which the script began.
+    if (store != null && error != null && database != current.session.database()) {
+      store.count(NamedStore.Count.REJECTED_WRITES);
     }
-    current.admittedDatabase = database;
-    return null;
+    return error != null || current.hasWritten() ? error : Errors.OUT_OF_MEMORY;
   }
 
   // ---- arguments

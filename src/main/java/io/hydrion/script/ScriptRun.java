@@ -4,7 +4,9 @@ import io.hydrion.execution.Request;
 import io.hydrion.execution.session.ClusterState;
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.Errors;
+import java.util.BitSet;
 import java.util.Set;
+import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,14 +37,10 @@ final class ScriptRun {
 
   final boolean isReadOnly;
 
-  /**
-   * Whether the server was out of memory when the script started, so that its DENYOOM commands are
-   * refused.
-   */
-  final boolean lacksMemory;
+  /** Whether the memory limits let the script add data to a database. */
+  private final IntPredicate admitsWrites;
 
-  /** The database whose limits were last checked before a write by this script. */
-  int admittedDatabase;
+  private final BitSet writtenDatabases = new BitSet();
 
   /**
    * The slot that the script is bound to, as in {@link
@@ -72,13 +70,12 @@ final class ScriptRun {
       Request caller,
       @Nullable Set<ScriptFlag> flags,
       boolean isReadOnlyCall,
-      boolean isMemoryLeft) {
+      IntPredicate admitsWrites) {
     this.host = host;
     this.name = name;
     this.isFunction = isFunction;
     this.caller = caller;
     session = caller.session();
-    admittedDatabase = session.database();
     words = new byte[isFunction ? caller.argc() : 0][];
     for (int i = 0; i < words.length; i++) {
       words[i] = caller.copy(i);
@@ -89,13 +86,23 @@ final class ScriptRun {
         flags == null || flags.contains(ScriptFlag.ALLOW_CROSS_SLOT_KEYS)
             ? ClusterState.ANY_SLOT
             : firstSlot(caller);
-    lacksMemory = !isMemoryLeft && !(flags != null && flags.contains(ScriptFlag.ALLOW_OOM));
+    this.admitsWrites =
+        flags != null && flags.contains(ScriptFlag.ALLOW_OOM) ? database -> true : admitsWrites;
   }
 
   private static int firstSlot(Request caller) {
     int[] slot = {ClusterState.NEXT_SLOT};
     caller.keys((i, keyFlags) -> slot[0] = caller.slot(i));
     return slot[0];
+  }
+
+  /** Whether a database is full, unless the script has written to it already. */
+  boolean lacksMemoryIn(int database) {
+    return !writtenDatabases.get(database) && !caller.isReplaying() && !admitsWrites.test(database);
+  }
+
+  void recordWriteTo(int database) {
+    writtenDatabases.set(database);
   }
 
   boolean hasWritten() {

@@ -222,7 +222,9 @@ public final class Scripts {
     boolean writes = (needs & CommandFlags.WRITE) != 0;
     if (error == null && writes && isReadOnly) {
       error = "ERR Can not execute a script with write flag using *_ro command.";
-    } else if (error == null && (needs & CommandFlags.DENYOOM) != 0 && !admitsWrites(request)) {
+    } else if (error == null
+        && (needs & CommandFlags.DENYOOM) != 0
+        && !admitsWrites(request, request.db().index())) {
       error = Errors.OUT_OF_MEMORY;
     }
     if (error != null) {
@@ -237,15 +239,21 @@ public final class Scripts {
       Request request,
       @Nullable Set<ScriptFlag> flags,
       boolean isReadOnly) {
-    return new ScriptRun(host, name, isFunction, request, flags, isReadOnly, admitsWrites(request));
+    return new ScriptRun(
+        host,
+        name,
+        isFunction,
+        request,
+        flags,
+        isReadOnly,
+        database -> admitsWrites(request, database));
   }
 
   /**
    * Whether the memory limits let a script add data. They admit a transaction as a whole, so its
    * earlier commands cannot make them refuse a script.
    */
-  private boolean admitsWrites(Request request) {
-    int database = request.db().index();
+  private boolean admitsWrites(Request request, int database) {
     Transaction transaction = request.session().transaction();
     boolean isStore = context.keyspace().stores().of(database) != null;
     return (transaction != null

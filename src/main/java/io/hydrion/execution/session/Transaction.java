@@ -41,7 +41,7 @@ public final class Transaction {
   private final int firstDatabase;
   private int database;
 
-  /** The bytes of queued DENYOOM writes per database, excluding the database selected at MULTI. */
+  /** The bytes of queued commands that may add data, per database other than the first one. */
   private final Map<Integer, Long> bytesElsewhere = new TreeMap<>();
 
   /** Begins a transaction of a client that has selected a database. */
@@ -93,7 +93,9 @@ public final class Transaction {
     bytes += command.memory();
     memory += command.memory();
     size = commands.size();
-    if (database != firstDatabase && (command.flags() & CommandFlags.DENYOOM) != 0) {
+    int adds =
+        CommandFlags.DENYOOM | (command.command().runsScript() ? CommandFlags.MAY_REPLICATE : 0);
+    if (database != firstDatabase && (command.flags() & adds) != 0) {
       bytesElsewhere.merge(database, command.memory(), Long::sum);
     }
   }

@@ -301,6 +301,31 @@ class StoreTenantsTest extends StoreServers {
     assertThat(number(server, "own", "used_memory")).isLessThan(2_200_000);
   }
 
+  @Test
+  void scripts_thatFillTheStoreTheyHaveSelected_finish_andTheNextOnesAreRefused() {
+    script(admin, "STORE.ALTER own MAXMEMORY 1mb POLICY noeviction");
+    String fill = "for i = 1, 130 do redis.call('SET', i, string.rep('x', 10000)) end ";
+    String write = "return redis.call('INCR', 'n')";
+    String enter = "redis.call('SELECT', 'own') ";
+    String leave = "redis.call('SELECT', 0) ";
+    run(admin, "MULTI");
+    run(admin, "SELECT own");
+    CommandTest.run(
+        admin, "EVAL", fill + leave + "redis.call('SET', 'k', 1) " + enter + write, "0");
+    CommandTest.run(admin, "EVAL", write, "0");
+    check(admin, "EXEC", List.of("OK", 1L, 2L));
+
+    assertThat(CommandTest.run(admin, "EVAL", leave + write, "0")).isEqualTo(1L);
+    run(admin, "SELECT 0");
+    assertThat(CommandTest.run(admin, "EVAL", enter + write, "0")).asString().startsWith("-OOM");
+    assertThat(CommandTest.run(admin, "EVAL", "#!lua flags=allow-oom\n" + enter + write, "0"))
+        .isEqualTo(3L);
+    run(admin, "MULTI");
+    run(admin, "SELECT own");
+    CommandTest.run(admin, "EVAL", write, "0");
+    assertThat(run(admin, "EXEC")).asString().startsWith("[OK, -OOM");
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {"SETRANGE large 2000000 x", "SADD large %s", "JSON.SET large $ \"%s\""})
   void valueLargerThanItsStore_isRefused_howeverItArrives(String write) {
