@@ -309,11 +309,12 @@ final class CommandPreconditions {
           + " run it from a local connection, otherwise you need to set this option in the"
           + " configuration file, and then restart the server.";
     }
-    if (!session.isAuthenticated()
-        && !command.has(CommandFlags.NO_AUTH)
-        && context.users().needLogin()) {
-      context.audit().denied(session.actor(), "no-login", command.fullName());
-      return Errors.NO_AUTH;
+    if (!session.isAuthenticated() && !command.has(CommandFlags.NO_AUTH)) {
+      if (context.users().needLogin()) {
+        context.audit().denied(session.actor(), "no-login", command.fullName());
+        return Errors.NO_AUTH;
+      }
+      session.auth().endPendingLogin(); // the password may have been removed during this batch
     }
     if (session.isInTransaction() && command.has(CommandFlags.NO_MULTI)) {
       return "ERR Command not allowed inside a transaction";

@@ -134,6 +134,11 @@ public interface ClientOutput {
    */
   void resume();
 
+  /**
+   * Reports that the client's wait now {@linkplain ClientWait#endsOnDeparture ends} if it leaves.
+   */
+  default void watchForDeparture() {}
+
   /** How many bytes are still to be transmitted. */
   long pendingBytes();
 

@@ -134,6 +134,9 @@ public final class ClientWait {
       reason = next;
       cancel = nextCancel;
     }
+    if (next.fate == Fate.DROP && earlier.fate != Fate.DROP) {
+      session.output().watchForDeparture();
+    }
     applyDeparture();
     return () -> continueAs(earlier, earlierCancel);
   }

@@ -451,6 +451,11 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
       return;
     }
     unfinished = false;
+    runAndFlush();
+  }
+
+  /** Runs pending commands outside the channel's callbacks, and sends their replies. */
+  private void runAndFlush() {
     try {
       runPending();
       output.flush();
@@ -674,12 +679,9 @@ final class Connection extends ChannelInboundHandlerAdapter implements InputBatc
     if (isDraining) {
       runBatch();
       endIfInactive();
-      return;
+    } else {
+      runAndFlush();
     }
-    runPending();
-    output.flush();
-    updateReading();
-    closeIfEnded();
   }
 
   /** Whether the server, and not the client, is why its input is not being run. */

@@ -754,6 +754,11 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   }
 
   @Override
+  public void watchForDeparture() {
+    execute(connection::updateReading);
+  }
+
+  @Override
   public long pendingBytes() {
     ReplyQueue waiting = order;
     return stagedBytes + enqueuedBytes() + messageBytes() + (waiting == null ? 0 : waiting.bytes());

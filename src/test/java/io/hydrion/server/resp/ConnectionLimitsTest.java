@@ -9,10 +9,15 @@ import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.config.Config;
 import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.Worker;
+import io.hydrion.execution.session.ClientWait;
+import io.hydrion.execution.session.NoOutput;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.Reservation;
 import io.hydrion.memory.WorkMemory;
+import io.hydrion.server.Backend;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.NeedsPosix;
@@ -274,6 +279,48 @@ class ConnectionLimitsTest {
       await().until(() -> info("blocked_clients") == 1);
     }
     await().until(() -> info("blocked_clients") == 0);
+  }
+
+  /** EVENT.READ with BLOCK waits like this. A departure arrives only behind all input. */
+  @Test
+  void offloadedCommand_thatGoesOnToBlock_noticesThatItsClientLeaves() throws Exception {
+    start();
+    ClientWait wait;
+    try (WireClient wire = connect()) {
+      Session session =
+          context().sessions().find(Long.parseLong(wire.ask("CLIENT ID").substring(1)));
+      FutureTask<ClientWait> suspending =
+          new FutureTask<>(
+              () -> session.suspend(ClientWait.Reason.OFFLOADED, ClientWait.NOTHING_TO_CANCEL));
+      session.output().execute(suspending);
+      wait = suspending.get();
+      wait.begin();
+      FutureTask<WireClient> sending =
+          new FutureTask<>(() -> wire.send("PING\r\n".repeat(200_000)));
+      Thread.startVirtualThread(sending);
+      await().atMost(Duration.ofMinutes(1)).until(() -> info("total_net_input_bytes") > 65_600);
+      awaitEventLoop();
+      wait.continueAs(ClientWait.Reason.BLOCKED, ClientWait.NOTHING_TO_CANCEL);
+      await().atMost(Duration.ofMinutes(1)).until(() -> info("total_net_input_bytes") > 1_200_000);
+      sending.get();
+    }
+    await().atMost(Duration.ofMinutes(1)).until(wait::wasDropped);
+  }
+
+  /** {@link RelayedLogin} relies on that: its signal must precede the first value. */
+  @Test
+  void passwordThatIsRemovedDuringABatch_endsThePendingLogin() {
+    start("requirepass secret");
+    Backend backend = TestServers.backend(server);
+    Session session =
+        new Session(0, new NoOutput(), new SessionAddresses("a:1", "b:2", true, false), 0);
+    backend.admission().begin(session);
+    Worker worker = backend.newWorker();
+    worker.out().setErrorListener(error -> set("requirepass", ""));
+    byte[] batch = Bytes.of("ECHO a\r\nECHO b\r\n");
+    backend.dispatcher().process(session, worker, batch, 0, batch.length);
+    assertThat(Bytes.string(worker.out().toBytes())).startsWith("-NOAUTH").endsWith("\r\nb\r\n");
+    assertThat(session.auth().pendingLogin()).isNull();
   }
 
   @ParameterizedTest
