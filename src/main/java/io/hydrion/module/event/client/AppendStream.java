@@ -140,8 +140,8 @@ final class AppendStream {
     private boolean isWatched;
 
     void begin() {
-      opener
-          .get()
+      Future.succeededFuture()
+          .compose(none -> opener.get()) // a closed client throws
           .onSuccess(
               opened -> {
                 request = opened;

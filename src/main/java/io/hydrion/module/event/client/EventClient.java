@@ -29,7 +29,6 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Flow;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.TrustManagerFactory;
@@ -64,7 +63,9 @@ public abstract sealed class EventClient implements AutoCloseable
   /** The value of the header {@code authorization}; null without a password. */
   final @Nullable String authorization;
 
-  private final AtomicInteger pending = new AtomicInteger();
+  /** The results that callers wait for. Closing fails them, wherever their requests are. */
+  private final Set<CompletableFuture<?>> pending = ConcurrentHashMap.newKeySet();
+
   private final Set<RemoteSubscription> subscriptions = ConcurrentHashMap.newKeySet();
 
   /** Completes when the event loop has ended; null while the client is open. Guarded by this. */
@@ -279,14 +280,15 @@ public abstract sealed class EventClient implements AutoCloseable
    * Sends a request from the event loop, because a response that arrived before its handler was set
    * would be lost.
    */
+  @SuppressWarnings("CollectionUndefinedEquality") // the results are compared by identity
   private <T> CompletableFuture<T> call(Supplier<Future<T>> request) {
-    if (pending.incrementAndGet() > PENDING_MAX) {
-      pending.decrementAndGet();
+    if (pending.size() >= PENDING_MAX) {
       return CompletableFuture.failedFuture(
           new AppendException(Reason.BUSY, "too many requests wait for the server", -1));
     }
     CompletableFuture<T> result = new CompletableFuture<>();
-    result.whenComplete((value, failure) -> pending.decrementAndGet());
+    pending.add(result);
+    result.whenComplete((value, failure) -> pending.remove(result));
     boolean isOpen =
         execute(
             () -> {
@@ -357,6 +359,7 @@ public abstract sealed class EventClient implements AutoCloseable
   @Override
   public final void close() {
     CompletableFuture<Void> closed = beginClosing();
+    pending.forEach(result -> result.completeExceptionally(closed()));
     // A callback runs on the event loop, and so cannot wait for its end.
     if (!Context.isOnEventLoopThread()) {
       closed.join();

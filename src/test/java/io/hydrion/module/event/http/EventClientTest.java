@@ -22,6 +22,8 @@ import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestPorts;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.net.URI;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -380,6 +382,23 @@ class EventClientTest {
       client.subscribe(Selection.all(0)).subscribe(listener);
       assertThat(listener.next()).isEqualTo("failed");
       assertThat(listener.error).isSameAs(listener.bug);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"http", "grpc"})
+  void close_failsTheRequestsThatStillWait(String scheme) throws IOException {
+    try (ServerSocket silent = new ServerSocket(0, 50, InetAddress.getByName("127.0.0.1"))) {
+      List<CompletableFuture<?>> requests = new ArrayList<>();
+      try (EventClient client = EventClient.open(uri(scheme, silent.getLocalPort()))) {
+        requests.add(client.read(Selection.all(0), 1));
+        for (int i = 0; i < 20; i++) {
+          requests.add(client.append("a", event("" + i), i));
+        }
+      }
+      assertThat(requests)
+          .allMatch(CompletableFuture::isDone)
+          .allMatch(request -> failure(request) instanceof IOException);
     }
   }
 
