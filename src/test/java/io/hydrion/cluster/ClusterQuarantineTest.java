@@ -284,7 +284,7 @@ class ClusterQuarantineTest extends TwoNodes {
     Path damaged = Files.write(directory.resolve("damaged"), bytes);
 
     assertThat(run(first, "hydrion cluster reimport FILE", damaged))
-        .contains("is damaged", "restored: 0.", "exit 1");
+        .contains("cannot be read", "restored: 0.", "exit 1");
     assertThat(run(first, "hydrion cluster reimport FILE", file)).endsWith("exit 0");
     assertThat(call(second, "GET b")).isEqualTo("only");
   }

@@ -13,11 +13,13 @@ import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.Slots;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.text.Glob;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -54,13 +56,18 @@ public final class Reimport {
    * reaches the cluster.
    */
   public void run(Disk disk, Path path, Deployment target) throws IOException {
-    try (Disk.Input checked = disk.open(path);
+    BitSet slots = new BitSet();
+    slots.set(0, Slots.COUNT);
+    ShardContent content = ShardContent.read(disk, path, slots, bytes -> {});
+    try (Disk.Input ahead = disk.open(path);
         Disk.Input in = disk.open(path);
         CommandRouter router = new CommandRouter(target, target.map())) {
-      Removals removals = new Removals();
-      new RdbFileReader(checked, true).read(removals);
-      RdbPayloads.read(in, name -> Glob.matches(pattern, name), new Sender(router, removals))
-          .close();
+      Removals removals = new Removals(content);
+      if (content.hasRecords) {
+        new RdbFileReader(ahead, true).read(removals);
+      }
+      Sender sender = new Sender(router, content, removals);
+      RdbPayloads.read(in, name -> Glob.matches(pattern, name), sender).close();
       router.flush();
     } catch (RdbFormatException e) {
       throw new IOException(path + " is damaged: " + e.getMessage(), e);
@@ -84,14 +91,17 @@ public final class Reimport {
     private final Map<String, Long> nextVersions = new HashMap<>();
     private final Map<String, Retention> retentions = new HashMap<>();
 
-    Removals() {
+    private final ShardContent content;
+
+    Removals(ShardContent content) {
       super(Modules.types(Modules.ALL));
+      this.content = content;
     }
 
     @Override
     public void auxField(RdbString name, RdbString value) {
       try {
-        ShardContent.forEachRecord(name.text(), value, this::note);
+        content.forEachOwnRecord(name.text(), value, this::note);
       } catch (IOException e) {
         throw RdbFormatException.of(e);
       }
@@ -123,6 +133,7 @@ public final class Reimport {
 
   private final class Sender implements RdbPayloads.Sink {
     private final CommandRouter router;
+    private final ShardContent content;
     private final Removals removals;
 
     /**
@@ -136,8 +147,9 @@ public final class Reimport {
 
     private int appendingCount;
 
-    Sender(CommandRouter router, Removals removals) {
+    Sender(CommandRouter router, ShardContent content, Removals removals) {
       this.router = router;
+      this.content = content;
       this.removals = removals;
     }
 
@@ -178,7 +190,7 @@ public final class Reimport {
         Map<String, Integer> numbers = TargetStores.numbers(router.primaries().getFirst());
         databases.put(store.number(), numbers.getOrDefault(store.name(), -1));
       }
-      ShardContent.forEachRecord(
+      content.forEachOwnRecord(
           name,
           field,
           record -> {
@@ -232,11 +244,11 @@ public final class Reimport {
           event.hasId()
               ? event.idBytes()
               : "quarantine-" + event.timeMillis() + "-" + event.version();
-      EventRecord.Content content = event.content();
+      EventRecord.Content parts = event.content();
       appending.addAll(appendingCount++ == 0 ? List.of("EVENT.APPEND", stream) : List.of("EVENT"));
-      appending.addAll(List.of(content.data(), "ID", id, "TYPE", content.type()));
-      if (content.metadata().length > 0) {
-        appending.addAll(List.of("METADATA", content.metadata()));
+      appending.addAll(List.of(parts.data(), "ID", id, "TYPE", parts.type()));
+      if (parts.metadata().length > 0) {
+        appending.addAll(List.of("METADATA", parts.metadata()));
       }
     }
 

@@ -34,6 +34,7 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -847,6 +848,30 @@ class BackupTest extends Deployments {
     assertSucceeds(restore(queue.port()));
     assertThat(call(queue, "STORE.INFO small"))
         .contains("maxmemory, 1048576", "ttl, 9,", "keys, 30, expires, 0");
+  }
+
+  @Integration
+  @Test
+  void reimport_hasAllEventsOfAStreamThatBeganAgainAfterAPurge() throws IOException {
+    Hydrion primary = server("repl-diskless-sync-delay", "0");
+    Hydrion replica = server();
+    call(replica, "REPLICAOF 127.0.0.1 " + primary.port());
+    call(primary, "EVENT.APPEND s old");
+    await()
+        .atMost(Duration.ofMinutes(1))
+        .until(() -> call(replica, "EVENT.READ s").contains("old"));
+    call(primary, "EVENT.DELETE s");
+    call(primary, "DISK.PURGE"); // the replica keeps the records of the deleted stream
+    call(primary, "EVENT.APPEND s new");
+    await()
+        .atMost(Duration.ofMinutes(1))
+        .until(() -> call(replica, "EVENT.READ s").contains("new"));
+    call(replica, "REPLICAOF NO ONE");
+    assertSucceeds(backup(replica.port()));
+    Hydrion target = server();
+    new Reimport("*", false)
+        .run(new FileDisk(), folder().resolve("shard-0.rdb"), deployment(target.port()));
+    assertThat(call(target, "EVENT.READ s")).contains("data, new").doesNotContain("data, old");
   }
 
   @Test
