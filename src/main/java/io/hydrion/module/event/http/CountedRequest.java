@@ -60,6 +60,7 @@ final class CountedRequest extends ForwardingRequest implements BodySink {
   private long arrivedBytes;
   private boolean isPaused;
   private boolean isRefused;
+  private boolean isTruncated;
 
   CountedRequest(Exchange exchange, boolean isReflection) {
     super(exchange.request());
@@ -84,12 +85,18 @@ final class CountedRequest extends ForwardingRequest implements BodySink {
         handler == null
             ? null
             : end -> {
+              isTruncated = message.length() > 0;
               decode(handler, end);
               if (isReflection && !isOver()) {
                 refuse(Http2Error.CANCEL);
               }
             });
     return this;
+  }
+
+  /** Whether the request has ended within a message, of which Vert.x has seen nothing. */
+  boolean isTruncated() {
+    return isTruncated;
   }
 
   // Vert.x's gRPC layer also pauses and resumes after the request has ended, when the underlying

@@ -93,8 +93,8 @@ final class GrpcCall {
   void receiveEach(Receiver each, Runnable atEnd) {
     receiver = each;
     request.messageHandler(this::arrived);
-    request.endHandler(
-        end -> {
+    onRequestEnd(
+        () -> {
           if (waiting.isEmpty()) {
             atEnd.run();
           } else {
@@ -113,13 +113,23 @@ final class GrpcCall {
           }
           only = message;
         });
-    request.endHandler(
-        end -> {
+    onRequestEnd(
+        () -> {
           if (only == null) {
             fail(new IllegalArgumentException("the request has no message"));
           } else {
             arrived(only);
           }
+        });
+  }
+
+  private void onRequestEnd(Runnable task) {
+    request.endHandler(
+        end -> {
+          if (input.isTruncated()) {
+            fail(new IllegalArgumentException("malformed message: it is truncated"));
+          }
+          task.run();
         });
   }
 

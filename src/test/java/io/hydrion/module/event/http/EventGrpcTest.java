@@ -19,6 +19,10 @@ import io.hydrion.util.Bytes;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpClient;
+import io.vertx.core.http.HttpClientOptions;
+import io.vertx.core.http.HttpMethod;
+import io.vertx.core.http.HttpVersion;
 import io.vertx.core.net.SocketAddress;
 import io.vertx.grpc.client.GrpcClient;
 import io.vertx.grpc.client.GrpcClientOptions;
@@ -298,6 +302,31 @@ class EventGrpcTest {
     assertThat(status("Append", "gzip", new byte[20 << 20])).isEqualTo("RESOURCE_EXHAUSTED");
     byte[] tooMany = Bytes.of("\n\0".repeat(EventMessages.EVENTS_MAX + 1));
     assertThat(status("AppendMany", "identity", tooMany)).isEqualTo("INVALID_ARGUMENT");
+  }
+
+  @Test
+  void grpc_requestThatEndsWithinAMessage_fails() {
+    HttpClient raw =
+        vertx.createHttpClient(
+            new HttpClientOptions()
+                .setProtocolVersion(HttpVersion.HTTP_2)
+                .setHttp2ClearTextUpgrade(false));
+    byte[] truncated = {0, 0, 0, 0, 9, 10};
+    String status =
+        await(
+            raw.request(
+                    HttpMethod.POST,
+                    http.server.httpPort(),
+                    "127.0.0.1",
+                    "/eventstore.EventStore/AppendMany")
+                .compose(
+                    request ->
+                        request
+                            .putHeader("content-type", "application/grpc")
+                            .send(Buffer.buffer(truncated)))
+                .map(response -> response.getHeader("grpc-status")));
+    assertThat(status).isEqualTo(Integer.toString(GrpcStatus.INVALID_ARGUMENT.code));
+    await(raw.close());
   }
 
   @Test
