@@ -435,7 +435,11 @@ final class GroupState {
   /** Moves the cursor past a record. */
   void pass(long position, boolean isOwnEvent) {
     cursor = position + 1;
-    counted -= isOwnEvent && position < countedTo ? 1 : 0;
+    if (cursor >= countedTo) {
+      counted = 0; // a purge may have dropped events since they were counted
+    } else if (isOwnEvent) {
+      counted--;
+    }
   }
 
   /**

@@ -122,6 +122,17 @@ class GroupCommandsTest {
   }
 
   @Test
+  void lag_forgetsEventsThatAPurgeHasDropped() throws IOException {
+    run("EVENT.GROUP CREATE g");
+    run("EVENT.APPEND a x EVENT y");
+    assertThat(run("EVENT.GROUP INFO g")).contains("lag, 2");
+    run("EVENT.DELETE a");
+    assertThat(run("DISK.PURGE")).isEqualTo("OK");
+    assertThat(run("EVENT.READGROUP g w")).isEqualTo("[]");
+    assertThat(run("EVENT.GROUP INFO g")).contains("lag, 0");
+  }
+
+  @Test
   void permissions_coverTheNameAndAllStreamsOfAGroup() throws IOException {
     run("ACL SETUSER u on nopass +@all ~g* %R~order-* %R~one");
     call(worker, "AUTH u any");
