@@ -201,7 +201,7 @@ class EmbeddingTest {
     ManualClock clock = new ManualClock();
     try (Hydrion server = Hydrion.start(config(), clock);
         HydrionClient subscriber = server.newClient()) {
-      server.client().call("CONFIG", "SET", "notify-keyspace-events", "Exm");
+      server.client().call("CONFIG", "SET", "notify-keyspace-events", "Egxm");
       server.client().call("DEBUG", "SET-ACTIVE-EXPIRE", "0");
       subscriber.call("PSUBSCRIBE", "*");
       server.store().set(Bytes.of("k"), Bytes.of("v"), 1000);
@@ -209,11 +209,11 @@ class EmbeddingTest {
       assertThat(server.store().exists(Bytes.of("k"))).isFalse();
       assertThat(server.store().get(Bytes.of("other"))).isNull();
       List<String> seen = new ArrayList<>();
-      for (int i = 0; i < 3; i++) {
+      for (int i = 0; i < 4; i++) {
         List<?> message = (List<?>) subscriber.message(10_000);
         seen.add(Bytes.string((byte[]) message.getLast()));
       }
-      assertThat(seen).containsExactly("k", "k", "other");
+      assertThat(seen).containsExactly("k", "k", "k", "other");
     }
   }
 

@@ -1,5 +1,6 @@
 package io.hydrion.execution.dispatch;
 
+import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
@@ -291,6 +292,7 @@ public final class DirectAccess {
       effects.named().begin(0, ttlMillis == 0 ? 3 : 5).word("SET").bytes(key).bytes(value);
       if (ttlMillis != 0) {
         effects.word("PXAT").number(expireAt);
+        caller.db.signals().signalChange(entry, KeyspaceEvents.GENERIC, "expire");
       }
     } finally {
       end(caller, true);
