@@ -131,7 +131,7 @@ final class RegexCall extends Evaluator {
     boolean isPosix =
         (function == Function.REGEXP_MATCHES || function == Function.REGEXP_REPLACE)
             && !asksForRe2(options);
-    int flags = isPosix ? Pattern.DOTALL : 0;
+    int flags = isPosix && !PostgresRegex.isMultiline(text) ? Pattern.DOTALL : 0;
     if (isPosix && function == Function.REGEXP_REPLACE) {
       boolean isLazy = LAZY.matcher(text).find();
       if (isLazy && QUANTIFIERS.matcher(text).find()) {
@@ -149,54 +149,19 @@ final class RegexCall extends Evaluator {
         throw TableException.invalid("%s has no option '%s'", function, option);
       }
     }
-    if ((options.contains("i") || IGNORES_CASE.matcher(text).find())
-        && MAY_NOT_FOLD.matcher(text).find()) {
+    boolean ignoresCase = options.contains("i") || IGNORES_CASE.matcher(text).find();
+    if (ignoresCase && MAY_NOT_FOLD.matcher(text).find()) {
       throw TableException.invalid(
           "a regular expression that ignores case can't have \\x{...}, or a range beyond U+1C7F");
     }
     scratch.spend((long) COMPILE_STEPS * size);
     try {
-      last =
-          new Compiled(
-              text, options, Pattern.compile(isPosix ? fromPosix(text) : text, flags), size);
+      String re2 = isPosix ? PostgresRegex.toRe2(text, ignoresCase) : text;
+      last = new Compiled(text, options, Pattern.compile(re2, flags), size);
     } catch (PatternSyntaxException e) {
       throw TableException.invalid("invalid regular expression: %s", e.getDescription());
     }
     return last;
-  }
-
-  /**
-   * Rewrites the classes that include all letters in PostgreSQL, but only those of ASCII in RE2.
-   */
-  private static String fromPosix(String pattern) {
-    StringBuilder rewritten = new StringBuilder();
-    boolean isInBrackets = false;
-    for (int at = 0; at < pattern.length(); ) {
-      int length =
-          pattern.charAt(at) == '\\'
-              ? 2
-              : isInBrackets && pattern.startsWith("[:", at)
-                  ? pattern.indexOf(":]", at + 1) + 2 - at
-                  : 1;
-      String part = pattern.substring(at, Math.clamp(at + length, at + 1, pattern.length()));
-      at += part.length();
-      if (part.equals("\\b") || part.equals("\\B") || (part.equals("\\W") && isInBrackets)) {
-        throw SqlState.FEATURE_NOT_SUPPORTED.error(
-            "%s has another meaning in PostgreSQL: use REGEXP_EXTRACT or REGEXP_FULL_MATCH", part);
-      }
-      rewritten.append(
-          switch (part) {
-            case "\\w", "[:word:]" -> isInBrackets ? "\\pL\\d_" : "[\\pL\\d_]";
-            case "\\W" -> "[^\\pL\\d_]";
-            case "[:alpha:]" -> "\\pL";
-            case "[:alnum:]" -> "\\pL\\d";
-            case "[:upper:]" -> "\\p{Lu}";
-            case "[:lower:]" -> "\\p{Ll}";
-            default -> part;
-          });
-      isInBrackets = part.equals("[") || (isInBrackets && !part.equals("]"));
-    }
-    return rewritten.toString();
   }
 
   /**
