@@ -16,11 +16,11 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expressions;
-import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.module.table.plan.Field;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.sql.Sql;
 import io.hydrion.module.table.sql.text.Parameters;
+import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.module.table.sql.text.SqlChange;
 import io.hydrion.module.table.sql.text.SqlChange.Constant;
 import io.hydrion.module.table.sql.text.SqlChange.Fragment;
@@ -166,7 +166,7 @@ final class SqlRows {
   }
 
   private Expression cast(Expression value, Type type) {
-    return SqlCasts.cast(value, type, parameters.settings());
+    return SourceText.cast(value, type, parameters.settings());
   }
 
   private static void checkWidth(int values, int[] columns) {

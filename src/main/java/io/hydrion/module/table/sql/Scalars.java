@@ -19,6 +19,7 @@ import io.hydrion.module.table.expression.RowFunction;
 import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.module.table.sql.text.Dialect;
 import io.hydrion.module.table.sql.text.Parameters;
+import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.math.BigDecimal;
@@ -175,7 +176,9 @@ final class Scalars {
             && e instanceof Literal constant
             && constant.value() instanceof byte[] text
         ? parameters.constant(new String(text, StandardCharsets.UTF_8), target)
-        : SqlCasts.cast(e, target, settings);
+        : parameters.dialect() == null
+            ? SourceText.cast(e, target, settings)
+            : SqlCasts.cast(e, target, settings);
   }
 
   private Literal parameter(RexDynamicParam placeholder, Type context) {
@@ -475,7 +478,7 @@ final class Scalars {
       throw SqlState.FEATURE_NOT_SUPPORTED.error("there is no type %s in tables", to);
     }
     Type type = SqlTypes.of(to);
-    return type.equals(Type.BYTES)
+    return type.equals(Type.BYTES) && value instanceof Literal
         ? implicitCast(value, type)
         : SqlCasts.tryCast(value, type, settings);
   }

@@ -10,7 +10,13 @@ import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Utf8;
 import io.hydrion.module.table.data.ValueText;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expression.Branch;
 import io.hydrion.module.table.expression.Expression.Literal;
+import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.expression.Function;
+import io.hydrion.module.table.expression.RowFunction;
+import io.hydrion.module.table.expression.SqlCasts;
 import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
@@ -43,6 +49,9 @@ public final class SourceText {
       Pattern.compile(
           "\\G(?:^\\{|(?!^),)\\s*+(?:\"((?:[^\"\\\\]++|\\\\.)*+)\"\\s*+|([^\"\\\\{},]++))",
           Pattern.DOTALL);
+
+  private static final RowFunction DECODE =
+      new RowFunction("CAST", Type.BYTES, List.of(Type.TEXT), a -> bytes(Bytes.utf8(a.text(0))));
 
   private SourceText() {}
 
@@ -164,6 +173,18 @@ public final class SourceText {
           "an array is written like {1,2}, and has at most %d elements", Placeholders.NUMBER_MAX);
     }
     return elements;
+  }
+
+  /** Like {@link SqlCasts#cast}, but a computed text becomes BYTES as a literal does. */
+  public static Expression cast(Expression value, Type to, TimeSettings settings) {
+    Expression plain = SqlCasts.cast(value, to, settings);
+    if (!value.type().equals(Type.TEXT) || !to.equals(Type.BYTES)) {
+      return plain;
+    }
+    // Only these texts are decoded, since a row function limits their length.
+    Expression hasBackslash =
+        Expressions.call(Function.CONTAINS, Expressions.repeated(value), Expressions.literal("\\"));
+    return Expressions.choose(List.of(new Branch(hasBackslash, DECODE.call(value))), plain);
   }
 
   private static byte[] bytes(byte[] text) {
