@@ -158,6 +158,16 @@ SELECT substring(b FROM 1) FROM t -- refused
 SELECT x'1f' -- refused
 SELECT N'a ' = 'a' -- refused
 SELECT regexp_matches('abc', 'b') -- refused
+SELECT regexp_replace('José «x»' || chr(7), '[^[:print:]]', '', 'g'), regexp_replace('«é»-$ x', '[[:punct:]]', '', 'g'), 'é' ~ '[[:graph:]]', 'A' ~* '[[:lower:]]'
+SELECT regexp_replace('a' || chr(12288) || chr(11) || '-b', '[\s-]+', '_'), regexp_replace('a' || chr(8195), '\S+', '_'), chr(160) ~ '\s', '😀 ' ~* '^[\s\S]\s$'
+SELECT 'w' ~ '[]\w]', ']' ~ '[^]a]', '[' ~ '[[]', 'a' ~ '\x61', E'a\nb' ~ '(?m)^b', E'a\nb' ~ '(?m)a.b', E'a\nb' ~ '(?m)a[^-x]b', 'a+b' ~ '(?m)a[^-x]b'
+SELECT 'ab' ~ '\x61b' -- refused
+SELECT to_char(ts, 'IDDD') FROM t -- refused
+SELECT * FROM (SELECT 1 AS a) x NATURAL JOIN (SELECT 2 AS "A") y -- refused
+SELECT v.s::bytea FROM (VALUES ('\x41'), ('b'), (NULL)) v (s)
+INSERT INTO t (id, b) SELECT 99, '\x00ff'
+SELECT b FROM t WHERE id = 99
+DELETE FROM t WHERE id = 99
 SELECT 'a'::char(3) = 'a  '
 SELECT 'a' || chr(0) -- refused
 

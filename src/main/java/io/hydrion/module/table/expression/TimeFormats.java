@@ -15,7 +15,7 @@ final class TimeFormats {
   private static final Pattern TEMPLATE =
       Pattern.compile(
           "(?is)(FM)?(YYYY|YY|IYYY|MONTH|MON|MM|DDD|DD|DAY|DY|HH24|HH12|HH|MI|SS(?!SS)|MS|US|[AP]M"
-              + "|IW|ID|D|Q)|\"([^\"\\\\]*+)\"|.");
+              + "|IW|ID(?!DD)|D|Q)|\"([^\"\\\\]*+)\"|.");
 
   private static final Pattern FIELD_CASE = Pattern.compile("[^a-z]+|[^A-Z]+|Month|Mon|Day|Dy");
 

@@ -82,7 +82,7 @@ final class SessionStatement {
     skipAny("work", "transaction");
     setModes(true);
     transaction.begin();
-    return "BEGIN";
+    return portal.statement.verb.equals("START") ? "START TRANSACTION" : "BEGIN";
   }
 
   private void setModes(boolean isLocal) {

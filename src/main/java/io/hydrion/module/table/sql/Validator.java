@@ -523,6 +523,10 @@ final class Validator extends SqlValidatorImpl {
       checkLetterCase(condition, getJoinScope(join));
     }
     for (String column : commonColumns(join)) {
+      if (join.isNatural() && !(has(column, join.getLeft()) && has(column, join.getRight()))) {
+        throw TableException.invalid(
+            "the sides of a NATURAL join have '%s' in different letter cases: use ON", column);
+      }
       boolean padsLeft = join.getJoinType().generatesNullsOnLeft();
       checkCommonColumn(column, join.getLeft(), padsLeft);
       checkCommonColumn(column, join.getRight(), padsLeft);
@@ -532,6 +536,10 @@ final class Validator extends SqlValidatorImpl {
             "the common column '%s' is an integer on only one side of the join: use ON", column);
       }
     }
+  }
+
+  private boolean has(String column, SqlNode side) {
+    return Objects.requireNonNull(getNamespace(side)).getRowType().getFieldNames().contains(column);
   }
 
   private boolean isInteger(String column, SqlNode side) {
