@@ -76,6 +76,11 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
     /** The server has closed the client. */
     default void closed() {}
+
+    /** Like {@link #closed}, but the owner had already closed the client itself. */
+    default void closedAgain() {
+      closed();
+    }
   }
 
   /*
@@ -557,7 +562,11 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     try {
       executor.execute(() -> backend.clients().disconnected(session));
       resume();
-      user.closed();
+      if (isClosed) {
+        user.closedAgain();
+      } else {
+        user.closed();
+      }
     } catch (RejectedExecutionException loopHasEnded) {
       backend.clients().disconnected(session);
     }

@@ -488,7 +488,8 @@ public final class Exchange {
   // ---- the response
 
   public void respond(int status, String contentType, Buffer body) {
-    send(body, head(status, contentType)::end);
+    head(status, contentType);
+    send(body, all -> Responses.end(request(), all));
   }
 
   /** Responds with a range of a buffer, taking ownership of the buffer. */
@@ -509,7 +510,10 @@ public final class Exchange {
       return;
     }
     Handler<Void> recycle = OutputBuffer.recycler(array);
-    send(bytes, isKept ? array.length : length, all -> response.end(all).onSuccess(recycle));
+    send(
+        bytes,
+        isKept ? array.length : length,
+        all -> Responses.end(request(), all).onSuccess(recycle));
   }
 
   /**

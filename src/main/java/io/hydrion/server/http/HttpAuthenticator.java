@@ -9,7 +9,6 @@ import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
-import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.List;
 import java.util.Set;
@@ -147,6 +146,7 @@ public final class HttpAuthenticator {
     return user != null ? user : users.login(given.user, Bytes.of(given.password));
   }
 
+  /** Both parts have one character per byte. */
   record Credentials(String user, String password) {}
 
   /**
@@ -157,7 +157,7 @@ public final class HttpAuthenticator {
     String header = request.getHeader("authorization");
     if (header == null) {
       String token = request.getParam("_token");
-      return token == null ? null : new Credentials(DEFAULT, token);
+      return token == null ? null : new Credentials(DEFAULT, Bytes.string(Bytes.utf8(token)));
     } else if (header.regionMatches(true, 0, "Bearer ", 0, 7)) {
       return new Credentials(DEFAULT, header.substring(7).trim());
     } else if (header.regionMatches(true, 0, "Basic ", 0, 6)) {
@@ -168,9 +168,9 @@ public final class HttpAuthenticator {
 
   private static @Nullable Credentials basic(String encoded) {
     try {
-      String both = new String(Base64.getDecoder().decode(encoded), StandardCharsets.UTF_8);
+      String both = Bytes.string(Base64.getDecoder().decode(encoded));
       int colon = both.indexOf(':');
-      String user = Bytes.string(Bytes.utf8(both.substring(0, Math.max(colon, 0))));
+      String user = both.substring(0, Math.max(colon, 0));
       return colon < 0
           ? null
           : new Credentials(user.isEmpty() ? DEFAULT : user, both.substring(colon + 1));

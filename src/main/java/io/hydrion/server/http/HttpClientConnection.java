@@ -347,10 +347,18 @@ public final class HttpClientConnection extends ChannelDuplexHandler {
         () -> {
           deferred = null;
           serve(request, router);
-          if (deferred == null) {
-            request.resume();
-          }
+          resume(request);
         };
+  }
+
+  /**
+   * Resumes a request that was paused before its route, unless it waits for something else now:
+   * Vert.x drops the chunks of a body that has no reader yet.
+   */
+  void resume(HttpServerRequest request) {
+    if (deferred == null && !isLoginWaiting) {
+      request.resume();
+    }
   }
 
   /** Records the start of a request. Must be paired with {@link #end}. */
@@ -485,6 +493,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler {
       backend.clients().reset(session.session());
       session.session().labels().setLibraryName("");
       session.session().labels().setLibraryVersion("");
+      session.session().activity().setActive(backend.clock().millis()); // it may run no command
       applyName(session);
       idle.push(session);
       closeSparesLater();
@@ -547,10 +556,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler {
   }
 
   private LocalConnection newSession() {
-    Owner owner = new Owner();
-    LocalConnection session = newSession(owner);
-    owner.session = session.session();
-    return session;
+    return newSession(new Owner());
   }
 
   private LocalConnection newSession(LocalConnection.User user) {
@@ -569,10 +575,8 @@ public final class HttpClientConnection extends ChannelDuplexHandler {
     return session;
   }
 
-  /** This connection as the owner of one session. */
+  /** This connection as the owner of its sessions. */
   private final class Owner implements LocalConnection.User {
-    private volatile @Nullable Session session;
-
     @Override
     public boolean isBusy() {
       return hasRequests;
@@ -587,22 +591,13 @@ public final class HttpClientConnection extends ChannelDuplexHandler {
     @Override
     public void send(byte[] messages) {}
 
+    /** Keeps the connection: a request was cancelled, and the others need their responses. */
+    @Override
+    public void closedAgain() {}
+
     @Override
     public void closed() {
-      closeWith(session);
-    }
-  }
-
-  /**
-   * Closes the connection because one of its sessions has been closed, unless that session's
-   * request was cancelled: the other HTTP/2 requests must still get their responses. Any thread may
-   * call it.
-   *
-   * @param closed null if the session is still being created
-   */
-  public void closeWith(@Nullable Session closed) {
-    if (closed == null || closed.departure() != Departure.DISCONNECT) {
-      closed();
+      HttpClientConnection.this.closed();
     }
   }
 

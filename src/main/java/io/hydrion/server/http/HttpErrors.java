@@ -31,12 +31,11 @@ public final class HttpErrors {
     return new OutputBuffer(error.length() + 32).add("{\"error\":").string(error).add('}');
   }
 
-  public static void send(HttpServerResponse response, int status, String error) {
+  public static void send(HttpServerRequest request, int status, String error) {
+    HttpServerResponse response = request.response();
     if (!response.headWritten() && !response.closed()) {
-      response
-          .setStatusCode(status)
-          .putHeader("content-type", "application/json")
-          .end(body(error).toBuffer());
+      response.setStatusCode(status).putHeader("content-type", "application/json");
+      Responses.end(request, body(error).toBuffer());
     }
   }
 
@@ -86,7 +85,7 @@ public final class HttpErrors {
     if (isGrpc(context.request())) {
       sendToGrpc(context.response(), status, text);
     } else if (!ServerSentEvents.askToRetry(context, status, text)) {
-      send(context.response(), status, text);
+      send(context.request(), status, text);
     }
   }
 
@@ -124,13 +123,13 @@ public final class HttpErrors {
     Throwable cause = request.decoderResult().cause();
     HttpClientConnection.of(request).refuse();
     if (cause instanceof TooLongHttpLineException) {
-      send(request.response(), 414, "ERR the path is too long");
+      send(request, 414, "ERR the path is too long");
     } else if (cause instanceof TooLongHttpHeaderException) {
-      send(request.response(), 431, "ERR the headers are too long");
+      send(request, 431, "ERR the headers are too long");
     } else if (cause instanceof TooLongFrameException) {
-      send(request.response(), 413, "ERR the request is too long");
+      send(request, 413, "ERR the request is too long");
     } else {
-      send(request.response(), 400, "ERR malformed request");
+      send(request, 400, "ERR malformed request");
     }
     request.connection().close();
   }

@@ -18,6 +18,7 @@ import io.netty.channel.group.ChannelGroup;
 import io.netty.channel.group.DefaultChannelGroup;
 import io.netty.util.NetUtil;
 import io.netty.util.concurrent.ImmediateEventExecutor;
+import io.vertx.core.Context;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -36,6 +37,9 @@ import org.slf4j.LoggerFactory;
 /** The HTTP port of a server. Thread-safe. */
 public final class HttpGateway implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(HttpGateway.class);
+
+  /** How long CONFIG SET waits to learn whether new addresses can be used. */
+  private static final long REBIND_MILLIS_MAX = 5000;
 
   private final Backend backend;
   private final boolean usesEpoll;
@@ -122,20 +126,37 @@ public final class HttpGateway implements AutoCloseable {
   }
 
   /**
-   * Rebinds the HTTP port to the configured addresses. Does not wait, because the change may come
-   * from an HTTP request. Rebinds run one after another, so that no listener leaks.
+   * Rebinds the HTTP port to the configured addresses. Rebinds run one after another, so that no
+   * listener leaks.
+   *
+   * @return null, or why the addresses cannot be used
    */
-  private synchronized @Nullable String relisten() {
-    List<String> wanted = backend.settings().httpAddresses();
-    if (!wanted.equals(bound)) {
-      bound = wanted;
-      deployment =
-          deployment
-              .compose(vertx::undeploy)
-              .transform(any -> listen(port))
-              .onFailure(failure -> LOG.warn("HTTP port {}: {}", port, failure.getMessage()));
+  private @Nullable String relisten() {
+    Future<String> rebound = rebind(backend.settings().httpAddresses());
+    // An HTTP request cannot wait, because the rebind needs its event loop.
+    return rebound == null || Context.isOnVertxThread()
+        ? null
+        : rebound
+            .<@Nullable String>map(any -> null)
+            .otherwise(failure -> "Failed listening on the HTTP port: " + OsErrors.reason(failure))
+            .toCompletionStage()
+            .toCompletableFuture()
+            .completeOnTimeout(null, REBIND_MILLIS_MAX, TimeUnit.MILLISECONDS)
+            .join();
+  }
+
+  /** Returns null if the addresses have not changed. */
+  private synchronized @Nullable Future<String> rebind(List<String> wanted) {
+    if (wanted.equals(bound)) {
+      return null;
     }
-    return null;
+    bound = wanted;
+    deployment =
+        deployment
+            .compose(vertx::undeploy)
+            .transform(any -> listen(port))
+            .onFailure(failure -> LOG.warn("HTTP port {}: {}", port, failure.getMessage()));
+    return deployment;
   }
 
   public Backend backend() {

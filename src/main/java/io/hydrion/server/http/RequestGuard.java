@@ -189,7 +189,7 @@ public final class RequestGuard {
         context.fail(e);
       }
       if (!context.request().isEnded()) {
-        context.request().resume();
+        connection.resume(context.request());
       }
     }
   }

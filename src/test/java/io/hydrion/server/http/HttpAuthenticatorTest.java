@@ -7,6 +7,8 @@ import io.hydrion.TestServers;
 import io.hydrion.testing.Integration;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
+import java.io.OutputStream;
+import java.net.Socket;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
@@ -39,6 +41,9 @@ class HttpAuthenticatorTest {
       assertThat(http.get("/ping?_token=p%C3%A4ssword")).isEqualTo(pong);
       assertThat(http.get("/ping", "Authorization", basic("default:pässword"))).isEqualTo(pong);
       assertThat(http.get("/ping", "Authorization", basic(":pässword"))).isEqualTo(pong);
+      http.server.client().call("ACL", "SETUSER", "default", ">what?");
+      assertThat(http.get("/ping", "Authorization", basic(":what€"))).isEqualTo(refused);
+      assertThat(http.get("/ping?_token=what%E2%82%AC")).isEqualTo(refused);
       String get = "GET /ping HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n";
       String utf8 = Bytes.string(Bytes.utf8("pässword"));
       for (String token : List.of(utf8, "pässword")) {
@@ -49,6 +54,28 @@ class HttpAuthenticatorTest {
       assertThat(http.get("/ready")).isEqualTo("200 {\"status\":\"ready\"}");
       TestServers.settings(http.server).set("requirepass", "new");
       assertThat(http.get("/ping", "Authorization", "Bearer new")).isEqualTo(pong);
+    }
+  }
+
+  /** Each PUT follows a long response, and waits for its login because the password is new. */
+  @Test
+  void delayedLogin_behindAnUnreadResponse_keepsItsBody() throws IOException {
+    try (HttpServerFixture http = new HttpServerFixture("login-backoff-after", "1");
+        Socket socket = http.connect()) {
+      http.server.client().call("SETRANGE", "long", "1000000", "x");
+      http.server.client().call("ACL", "SETUSER", "al", "on", ">p0", ">p1", "~*", "+@all");
+      http.get("/ping", "Authorization", basic("al:wrong"));
+      for (int i = 0; i < 8; i++) {
+        String requests =
+            "GET /cache/long HTTP/1.1\r\nHost: localhost\r\n\r\n"
+                + "PUT /append/log HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n"
+                + ("Authorization: " + basic("al:p" + i % 2) + "\r\n")
+                + (i == 7 ? "Connection: close\r\n\r\n" : "\r\n")
+                + i;
+        socket.getOutputStream().write(Bytes.of(requests));
+      }
+      socket.getInputStream().transferTo(OutputStream.nullOutputStream());
+      assertThat(http.get("/get/log")).isEqualTo("200 {\"result\":\"01234567\"}");
     }
   }
 

@@ -10,6 +10,8 @@ import io.hydrion.config.Config;
 import io.hydrion.testing.NeedsLoopbackRange;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.net.Socket;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -68,6 +70,18 @@ class HttpGatewayTest {
       await().until(() -> !accepts("127.0.0.4", port));
       assertThat(List.of("127.0.0.1", "127.0.0.2", "127.0.0.3"))
           .noneMatch(host -> accepts(host, port));
+    }
+  }
+
+  @Test
+  @NeedsLoopbackRange
+  void takenAddress_isRefused() throws IOException {
+    try (HttpServerFixture http = new HttpServerFixture();
+        ServerSocket taken =
+            new ServerSocket(http.server.httpPort(), 1, InetAddress.getByName("127.0.0.2"))) {
+      assertThatThrownBy(() -> http.server.client().call("CONFIG", "SET", "http-bind", "127.0.0.2"))
+          .hasMessageContaining("Failed listening on the HTTP port");
+      await().until(() -> accepts("127.0.0.1", taken.getLocalPort()));
     }
   }
 

@@ -4,8 +4,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.server.http.HttpAuthenticator;
 import io.hydrion.server.http.HttpClientConnection;
+import io.hydrion.server.http.Responses;
 import io.hydrion.server.http.Routes;
 import io.hydrion.server.vertx.VertxInternals;
+import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.Router;
@@ -93,8 +95,8 @@ public final class ConsoleRoutes implements Routes {
         .putHeader("content-security-policy", POLICY.replace("{nonce}", nonce))
         .putHeader("cross-origin-opener-policy", "same-origin")
         .putHeader("referrer-policy", "same-origin")
-        .putHeader("cache-control", "no-store")
-        .end(page.replace("{nonce}", nonce));
+        .putHeader("cache-control", "no-store");
+    Responses.end(context.request(), Buffer.buffer(page.replace("{nonce}", nonce)));
   }
 
   private static void file(RoutingContext context) {
@@ -110,7 +112,7 @@ public final class ConsoleRoutes implements Routes {
     if (content.tag.equals(context.request().getHeader("if-none-match"))) {
       response.setStatusCode(304).end();
     } else {
-      response.end(VertxInternals.wrap(content.bytes));
+      Responses.end(context.request(), VertxInternals.wrap(content.bytes));
     }
   }
 

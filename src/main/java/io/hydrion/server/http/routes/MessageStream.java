@@ -83,12 +83,12 @@ final class MessageStream implements LocalConnection.User {
 
   private void begin(byte @Nullable [] replies) {
     if (replies == null || replies.length == 0) {
-      HttpErrors.send(response, 503, "ERR the client has been closed");
+      HttpErrors.send(context.request(), 503, "ERR the client has been closed");
       return;
     }
     String error = Replies.errorText(replies, replies.length);
     if (error != null) {
-      HttpErrors.send(response, 400, error);
+      HttpErrors.send(context.request(), 400, error);
     } else if (!response.closed()) {
       ServerSentEvents.begin(context, gateway, this::canWrite);
       unsentBytes.addAndGet(replies.length);
@@ -120,9 +120,13 @@ final class MessageStream implements LocalConnection.User {
     return session.session().isCutOff() ? 0 : unsentBytes.get() + overheadBytes.get();
   }
 
+  /** Keeps the connection: a request was cancelled, and the others need their responses. */
+  @Override
+  public void closedAgain() {}
+
   @Override
   public void closed() {
-    connection.closeWith(session == null ? null : session.session());
+    connection.closed();
   }
 
   /**

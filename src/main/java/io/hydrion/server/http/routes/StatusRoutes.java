@@ -3,8 +3,10 @@ package io.hydrion.server.http.routes;
 import io.hydrion.server.Backend;
 import io.hydrion.server.http.HttpErrors;
 import io.hydrion.server.http.HttpGateway;
+import io.hydrion.server.http.Responses;
 import io.hydrion.server.http.Routes;
 import io.hydrion.server.vertx.VertxInternals;
+import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
@@ -42,19 +44,21 @@ public final class StatusRoutes implements Routes {
   private void ready(RoutingContext context) {
     String error = backend.unavailable().get();
     if (error != null) {
-      HttpErrors.send(context.response(), 503, error);
+      HttpErrors.send(context.request(), 503, error);
     } else {
       respond(context, "{\"status\":\"ready\"}");
     }
   }
 
   private static void respond(RoutingContext context, String json) {
-    context.response().putHeader("content-type", "application/json").end(json);
+    context.response().putHeader("content-type", "application/json");
+    Responses.end(context.request(), Buffer.buffer(json));
   }
 
   private static void respond(RoutingContext context, String resource, String type) {
     byte[] page = PAGES.computeIfAbsent(resource, StatusRoutes::read);
-    context.response().putHeader("content-type", type).end(VertxInternals.wrap(page));
+    context.response().putHeader("content-type", type);
+    Responses.end(context.request(), VertxInternals.wrap(page));
   }
 
   private static byte[] read(String resource) {

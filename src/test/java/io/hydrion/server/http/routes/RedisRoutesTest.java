@@ -275,6 +275,16 @@ class RedisRoutesTest {
   }
 
   @Test
+  void http2_head_getsNoBody() {
+    HTTP.post("/set/long", "x".repeat(100_000));
+    try (VertxClient client = new VertxClient(HTTP.server.httpPort(), HttpVersion.HTTP_2)) {
+      for (String path : "/ /health /console/app.js /ping /cache/long /cache/none".split(" ")) {
+        assertThat(client.send("HEAD", path, 0).join()).as(path).isEmpty();
+      }
+    }
+  }
+
+  @Test
   void http2_servesRequestsSideBySide() {
     try (VertxClient client = new VertxClient(HTTP.server.httpPort(), HttpVersion.HTTP_2)) {
       var waiting = client.send("POST", "/blpop/list/0", 0);
