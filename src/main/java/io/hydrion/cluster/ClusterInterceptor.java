@@ -93,10 +93,11 @@ abstract sealed class ClusterInterceptor implements CommandInterceptor
 
   /**
    * Whether a command waits for all of its client's forwarded commands. A published message may
-   * announce one of them, and a change of functions, stores or settings would affect them.
+   * announce one of them, and a change of functions, stores or settings would affect them. After a
+   * login or RESET, the protocol may differ, and with it the connections to the other nodes.
    */
   private static boolean followsAllCommands(CommandSpec command) {
-    return command.has(CommandFlags.PUBSUB)
+    return command.has(CommandFlags.PUBSUB | CommandFlags.NO_AUTH)
         || (command.keySpecs().isEmpty()
             && command.has(CommandFlags.MAY_REPLICATE | CommandFlags.ADMIN));
   }

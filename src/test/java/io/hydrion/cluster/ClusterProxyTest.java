@@ -16,6 +16,7 @@ import io.hydrion.protocol.spec.ScatterPolicy;
 import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.TestSocket;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import java.io.IOException;
 import java.time.Duration;
@@ -476,6 +477,21 @@ class ClusterProxyTest extends TwoNodes {
       IntStream.range(0, 1000).forEach(i -> pipeline.fcall("f", List.of("a"), List.of()));
       pipeline.functionDelete("lib");
       assertThat(pipeline.syncAndReturnAll()).containsOnly(7L, "OK");
+    }
+  }
+
+  @Test
+  void changeOfProtocol_letsNoCommandOvertakeForwardedOnes() {
+    String slow = "for i = 1, 100000 do end return redis.call('incr', KEYS[1])";
+    try (Jedis client = connect(first)) {
+      for (String change : List.of("HELLO 3", "RESET")) {
+        String[] words = change.split(" ");
+        Pipeline pipeline = client.pipelined();
+        IntStream.range(0, 10).forEach(i -> pipeline.eval(slow, 1, "a"));
+        pipeline.sendCommand(() -> Bytes.of(words[0]), Arrays.copyOfRange(words, 1, words.length));
+        pipeline.getDel("a");
+        assertThat(pipeline.syncAndReturnAll()).last().isEqualTo("10");
+      }
     }
   }
 
