@@ -163,7 +163,7 @@ final class RedisLibrary {
       throw error("wrong number of arguments");
     }
     LuaString text = Values.toString(args[0]);
-    return LuaString.of(ScriptCache.sha1(text == null ? new byte[0] : text.bytes()));
+    return lua.newString(Bytes.of(ScriptCache.sha1(text == null ? new byte[0] : text.bytes())));
   }
 
   private Object errorReply(@Nullable Object[] args) {

@@ -3,8 +3,10 @@ package io.hydrion.script.lua;
 import io.hydrion.memory.Heap;
 import java.lang.ref.WeakReference;
 import java.util.Queue;
+import java.util.SplittableRandom;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Predicate;
+import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,6 +22,12 @@ final class MemoryAccount {
    * have freed everything.
    */
   private static final int STEP = 1 << 16;
+
+  /**
+   * The most that is added to a step. With equal steps, a loop that allocates a power of two in
+   * each round would always have the same one of its objects sampled.
+   */
+  private static final int JITTER = STEP / 16;
 
   /**
    * A Lua program that holds fewer bytes than this reserves no shared memory, like other small
@@ -44,6 +52,7 @@ final class MemoryAccount {
 
   private final LuaMemory shared;
   private final Queue<Sample> samples = new ConcurrentLinkedQueue<>();
+  private final RandomGenerator random = new SplittableRandom(0);
 
   /** The number of bytes that may be allocated before the next allocation is sampled. */
   private long credit = STEP;
@@ -133,7 +142,7 @@ final class MemoryAccount {
    */
   void charge(Object holder, long bytes) {
     if (bytes > credit) {
-      long steps = Math.ceilDiv(bytes - credit, STEP) * STEP;
+      long steps = Math.ceilDiv(bytes - credit, STEP) * STEP + random.nextInt(JITTER);
       check(steps);
       samples.add(new Sample(holder, steps, owner));
       sampled += steps;

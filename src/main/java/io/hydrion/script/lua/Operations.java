@@ -34,7 +34,7 @@ public final class Operations {
       }
       return shown;
     }
-    return toRawString(value);
+    return value instanceof LuaString s ? s : state.newString(toRawString(value).bytes());
   }
 
   /** What {@code tostring} returns for a value without a metatable. */

@@ -30,6 +30,18 @@ class ScriptMemoryTest extends CommandTest {
     assertThat((Long) run("EVAL", script.formatted(message), "0")).isGreaterThan(1900);
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"tostring(i)", "redis.sha1hex(i)"})
+  void string_thatALibraryMakes_isCharged(String value) {
+    String script =
+        """
+        local before, kept = gcinfo(), {}
+        for i = 1, 1024 do kept[i] = %s end
+        return gcinfo() - before
+        """;
+    assertThat((Long) run("EVAL", script.formatted(value), "0")).isGreaterThan(50);
+  }
+
   @Test
   void transaction_thatCrossesMaxmemory_runsAllItsScripts_andTheNextOneNone() {
     String write = "return redis.call('incr', KEYS[1])";

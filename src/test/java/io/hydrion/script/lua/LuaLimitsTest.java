@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.script.lua.stdlib.BaseLibrary;
+import io.hydrion.script.lua.stdlib.StringLibrary;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import java.time.Duration;
@@ -54,6 +55,24 @@ class LuaLimitsTest {
 
   private Object run(String source) {
     return state.run(LuaFiles.parse(source, "=p").load(state));
+  }
+
+  /** Each round allocates exactly 1 KiB, and keeps half of it. The padding shifts the samples. */
+  @ParameterizedTest
+  @ValueSource(ints = {100, 612})
+  void memory_thatIsKeptInAFixedRhythm_isLimited(int padding) {
+    StringLibrary.install(state);
+    String loop =
+        """
+        local padding, kept = string.rep('x', %s), {}
+        for i = 1, 1e5 do
+          kept[i] = string.rep('x', 480)
+          local garbage = string.rep('x', 480)
+        end
+        return #kept
+        """;
+    assertThatThrownBy(() -> run(loop.formatted(padding)))
+        .hasMessageContaining("not enough memory");
   }
 
   /**
