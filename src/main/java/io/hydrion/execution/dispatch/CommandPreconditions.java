@@ -210,7 +210,9 @@ final class CommandPreconditions {
    * Evicts keys to free memory for a command's data. Returns false if the command must be refused.
    */
   private boolean evictFor(Session session, Worker worker, Request request) {
-    if ((request.flags() & MAY_GROW) == 0) {
+    // A script with allow-oom is never refused, but adds data like any other.
+    int grows = MAY_GROW | (request.command().runsScript() ? CommandFlags.WRITE : 0);
+    if ((request.flags() & grows) == 0) {
       return true;
     }
     long bytes =

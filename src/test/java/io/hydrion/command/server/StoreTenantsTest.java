@@ -302,6 +302,16 @@ class StoreTenantsTest extends StoreServers {
   }
 
   @Test
+  void scriptsWithAllowOom_evictFromTheirStore() {
+    run(admin, "STORE.ALTER own MAXMEMORY 1mb POLICY fifo");
+    run(admin, "SELECT own");
+    String write = "#!lua flags=allow-oom\nreturn redis.call('SET', KEYS[1], string.rep('x', 2e5))";
+    for (int i = 0; i < 40; i++) {
+      assertThat(CommandTest.run(admin, "EVAL", write, "1", "k" + i)).isEqualTo("OK");
+    }
+  }
+
+  @Test
   void scripts_thatFillTheStoreTheyHaveSelected_finish_andTheNextOnesAreRefused() {
     script(admin, "STORE.ALTER own MAXMEMORY 1mb POLICY noeviction");
     String fill = "for i = 1, 130 do redis.call('SET', i, string.rep('x', 10000)) end ";
