@@ -90,11 +90,12 @@ class ClusterEventsTest extends TwoNodes {
     String data = "x".repeat(3 << 20);
     for (Hydrion node : List.of(first, second)) {
       String stream = node == first ? "a" : "b";
-      String json = "{\"eventId\":\"%s\",\"version\":0,\"data\":\"%s\"}".formatted(stream, data);
+      String json = "{\"eventId\":\"%s\",\"data\":\"%s\"}".formatted(stream, data);
+      String snapshot = "{\"version\":0,\"data\":\"%s\"}".formatted(data);
       send(request(node, "/streams/" + stream).POST(HttpRequest.BodyPublishers.ofString(json)));
       send(
           request(node, "/streams/" + stream + "/snapshot")
-              .PUT(HttpRequest.BodyPublishers.ofString(json)));
+              .PUT(HttpRequest.BodyPublishers.ofString(snapshot)));
     }
     for (Hydrion node : List.of(first, second)) {
       assertThat(read(node, "/streams/a")).containsExactly("a");

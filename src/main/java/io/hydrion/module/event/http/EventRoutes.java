@@ -20,6 +20,7 @@ import io.hydrion.server.http.PathCommand;
 import io.hydrion.server.http.Routes;
 import io.hydrion.server.http.ServerSentEvents;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerResponse;
@@ -35,6 +36,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -45,7 +47,16 @@ public final class EventRoutes implements Routes {
   private static final List<String> EVENT_FIELDS =
       List.of("eventId", "event_id", "eventType", "event_type", "data", "json", "metadata");
 
+  private static final List<String> CONDITIONS = List.of("expectedVersion", "expected_version");
+
+  private static final List<String> APPEND_FIELDS =
+      Stream.of(EVENT_FIELDS, CONDITIONS, List.of("events")).flatMap(List::stream).toList();
+
+  private static final List<String> SNAPSHOT_FIELDS = List.of("version", "data", "json");
+
   private static final List<String> LIMITS = List.of("maxCount", "maxAgeMillis");
+
+  private static final int SHOWN_NAME_MAX = 64;
 
   private final HttpGateway gateway;
   private final EventService events;
@@ -109,6 +120,18 @@ public final class EventRoutes implements Routes {
         });
   }
 
+  /** Refuses other fields, because a write must not ignore a misspelt condition or its data. */
+  private static void requireKnown(JsonNode json, List<String> known) {
+    json.fieldNames().forEachRemaining(name -> requireKnown(name, known));
+  }
+
+  private static void requireKnown(String name, List<String> known) {
+    if (!known.contains(name)) {
+      String shown = Printable.line(name.substring(0, Math.min(name.length(), SHOWN_NAME_MAX)));
+      throw new HttpException(400, "ERR unknown field '" + shown + "'; the fields are " + known);
+    }
+  }
+
   // ---- appending
 
   private void append(RoutingContext context) {
@@ -121,6 +144,7 @@ public final class EventRoutes implements Routes {
           if (expected(context) != EventStore.ANY_VERSION) {
             throw new HttpException(400, "ERR an append takes expectedVersion in its body");
           }
+          requireKnown(json, APPEND_FIELDS);
           List<NewEvent> all = events(json);
           long expected = expected(json);
           respond(
@@ -147,6 +171,7 @@ public final class EventRoutes implements Routes {
     if (array.valueStream().anyMatch(event -> expected(event) != EventStore.ANY_VERSION)) {
       throw new HttpException(400, "ERR expectedVersion belongs beside events, not into them");
     }
+    array.forEach(event -> requireKnown(event, APPEND_FIELDS));
     return array.valueStream().map(EventRoutes::event).toList();
   }
 
@@ -256,7 +281,11 @@ public final class EventRoutes implements Routes {
     return value.asLong();
   }
 
+  /** Parses the query of a write. Parameters such as {@code _token} are not fields. */
   private static long expected(RoutingContext context) {
+    context.queryParams().names().stream()
+        .filter(name -> !name.startsWith("_"))
+        .forEach(name -> requireKnown(name, CONDITIONS));
     return number(
         context, "expectedVersion", number(context, "expected_version", EventStore.ANY_VERSION));
   }
@@ -275,10 +304,7 @@ public final class EventRoutes implements Routes {
         EventPermission.RETAIN,
         stream,
         json -> {
-          if (!json.isObject()
-              || !json.propertyStream().allMatch(field -> LIMITS.contains(field.getKey()))) {
-            throw new HttpException(400, "ERR a retention has the fields " + LIMITS);
-          }
+          requireKnown(json, LIMITS);
           long count = limit(json, "maxCount");
           long age = limit(json, "maxAgeMillis");
           respondEmpty(
@@ -317,6 +343,7 @@ public final class EventRoutes implements Routes {
         EventPermission.SAVE_SNAPSHOT,
         stream,
         json -> {
+          requireKnown(json, SNAPSHOT_FIELDS);
           long version = number(json.path("version"), "version");
           byte[] data = data(json);
           respondEmpty(

@@ -471,6 +471,21 @@ class EventHttpTest {
   }
 
   @Test
+  void write_withAnUnknownField_isRefused() {
+    append("a", "");
+    assertThat(append("a", "\"expectedVerison\":7"))
+        .startsWith("400 {\"error\":\"ERR unknown field 'expectedVerison'");
+    assertThat(append("a", "\"events\":[{\"payload\":1}]")).startsWith("400 ");
+    assertThat(append("a?version=7", "")).startsWith("400 ");
+    assertThat(http.send(http.request("/streams/a?version=7").DELETE()).statusCode())
+        .isEqualTo(400);
+    HttpRequest.BodyPublisher snapshot = BodyPublishers.ofString("{\"version\":0,\"state\":1}");
+    assertThat(http.send(http.request("/streams/a/snapshot").PUT(snapshot)).statusCode())
+        .isEqualTo(400);
+    assertThat(lines("/streams/a")).hasSize(1);
+  }
+
+  @Test
   void expectedVersion_inAnotherPlace_isNeverIgnored() {
     append("a", "");
     for (String name : List.of("expectedVersion", "expected_version")) {
