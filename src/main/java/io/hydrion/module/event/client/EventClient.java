@@ -24,11 +24,14 @@ import java.io.IOException;
 import java.net.URI;
 import java.util.Base64;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Flow;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.TrustManagerFactory;
@@ -39,9 +42,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Futures fail as those of {@link EventStore} do: with an {@link AppendException} when the store
  * refuses, and with an {@link IllegalArgumentException} for invalid arguments. They fail with an
- * {@link IOException} when the server can't be reached or the connection breaks: whether the event
- * was appended is then unknown, and appending it again with the same id is safe. Completion
- * callbacks must not block.
+ * {@link IOException} when the server can't be reached, the connection breaks, or a minute passes:
+ * whether the event was appended is then unknown, and appending it again with the same id is safe.
+ * Completion callbacks must not block.
  */
 public abstract sealed class EventClient implements AutoCloseable
     permits HttpEventClient, GrpcEventClient {
@@ -51,8 +54,10 @@ public abstract sealed class EventClient implements AutoCloseable
    */
   static final int PENDING_MAX = 10_000;
 
-  /** How long a server may stay silent while it owes a response. */
+  /** How long a caller waits for a result, and a connection for a response. */
   static final int TIMEOUT_MILLIS = 60_000;
+
+  static final int TICK_MILLIS = 1000;
 
   private static final int CONNECTIONS = 8;
 
@@ -63,8 +68,14 @@ public abstract sealed class EventClient implements AutoCloseable
   /** The value of the header {@code authorization}; null without a password. */
   final @Nullable String authorization;
 
-  /** The results that callers wait for. Closing fails them, wherever their requests are. */
-  private final Set<CompletableFuture<?>> pending = ConcurrentHashMap.newKeySet();
+  /**
+   * The results of unfinished requests, with their deadlines. A deadline or closing fails them,
+   * wherever their requests are. They stay here until their requests end, which bounds those too.
+   */
+  private final Map<CompletableFuture<?>, Long> pending = new ConcurrentHashMap<>();
+
+  /** The time of deadlines, which {@link #tick} advances. */
+  private final AtomicLong elapsedMillis = new AtomicLong();
 
   private final Set<RemoteSubscription> subscriptions = ConcurrentHashMap.newKeySet();
 
@@ -85,6 +96,7 @@ public abstract sealed class EventClient implements AutoCloseable
                         .setClassPathResolvingEnabled(false)
                         .setFileCachingEnabled(false)));
     loop = vertx.getOrCreateContext();
+    vertx.setPeriodic(TICK_MILLIS, timer -> tick());
   }
 
   private static String basic(String credentials) {
@@ -287,24 +299,40 @@ public abstract sealed class EventClient implements AutoCloseable
           new AppendException(Reason.BUSY, "too many requests wait for the server", -1));
     }
     CompletableFuture<T> result = new CompletableFuture<>();
-    pending.add(result);
-    result.whenComplete((value, failure) -> pending.remove(result));
+    pending.put(result, elapsedMillis.get() + TIMEOUT_MILLIS);
+    BiConsumer<@Nullable T, @Nullable Throwable> end =
+        (value, failure) -> {
+          pending.remove(result);
+          if (failure == null) {
+            result.complete(value);
+          } else {
+            result.completeExceptionally(known(failure));
+          }
+        };
     boolean isOpen =
         execute(
             () -> {
               try {
-                request
-                    .get()
-                    .onSuccess(result::complete)
-                    .onFailure(failure -> result.completeExceptionally(known(failure)));
+                request.get().onComplete(done -> end.accept(done.result(), done.cause()));
               } catch (RuntimeException e) {
-                result.completeExceptionally(known(e));
+                end.accept(null, e);
               }
             });
     if (!isOpen) {
-      result.completeExceptionally(closed());
+      end.accept(null, closed());
     }
     return result;
+  }
+
+  /** Fails the results that are overdue. */
+  final void tick() {
+    long now = elapsedMillis.addAndGet(TICK_MILLIS);
+    pending.forEach(
+        (result, deadline) -> {
+          if (deadline < now && !result.isDone()) {
+            result.completeExceptionally(new IOException("the server does not respond"));
+          }
+        });
   }
 
   /** Runs a task on the event loop, unless the client is closed; returns whether it will run. */
@@ -359,7 +387,7 @@ public abstract sealed class EventClient implements AutoCloseable
   @Override
   public final void close() {
     CompletableFuture<Void> closed = beginClosing();
-    pending.forEach(result -> result.completeExceptionally(closed()));
+    pending.keySet().forEach(result -> result.completeExceptionally(closed()));
     // A callback runs on the event loop, and so cannot wait for its end.
     if (!Context.isOnEventLoopThread()) {
       closed.join();

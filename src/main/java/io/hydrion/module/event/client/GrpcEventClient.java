@@ -27,6 +27,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
@@ -228,6 +229,7 @@ final class GrpcEventClient extends EventClient {
             stream == null ? "SubscribeToAll" : "SubscribeToStream",
             Proto.Event.getDefaultInstance())
         .compose(request -> request.send(message))
+        .timeout(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
         .<EventConnection<?>>map(
             response ->
                 new EventConnection<>(
