@@ -142,10 +142,8 @@ public final class Reimport {
      */
     private final Map<Integer, Integer> databases = new HashMap<>();
 
-    /** The arguments collected so far for an EVENT.APPEND with several events. */
-    private final List<Object> appending = new ArrayList<>();
-
-    private int appendingCount;
+    /** The arguments of each event collected so far for one EVENT.APPEND. */
+    private final List<List<Object>> appending = new ArrayList<>();
 
     Sender(CommandRouter router, ShardContent content, Removals removals) {
       this.router = router;
@@ -199,8 +197,9 @@ public final class Reimport {
               if (!removals.includes(record) && isLacking(record)) {
                 add(record);
               }
-              if (!record.isContinued() && appendingCount > 0) {
-                append(record.streamBytes());
+              if (!record.isContinued() && !appending.isEmpty()) {
+                append(record.streamBytes(), appending);
+                appending.clear();
               }
             }
           });
@@ -238,30 +237,35 @@ public final class Reimport {
     }
 
     private void add(EventRecord event) {
-      byte[] stream = event.streamBytes();
       // Give every event an ID, which makes EVENT.APPEND idempotent.
       Object id =
           event.hasId()
               ? event.idBytes()
               : "quarantine-" + event.timeMillis() + "-" + event.version();
       EventRecord.Content parts = event.content();
-      appending.addAll(appendingCount++ == 0 ? List.of("EVENT.APPEND", stream) : List.of("EVENT"));
-      appending.addAll(List.of(parts.data(), "ID", id, "TYPE", parts.type()));
-      if (parts.metadata().length > 0) {
-        appending.addAll(List.of("METADATA", parts.metadata()));
-      }
+      appending.add(
+          List.of(parts.data(), "ID", id, "TYPE", parts.type(), "METADATA", parts.metadata()));
     }
 
-    private void append(byte[] stream) throws IOException {
-      int count = appendingCount;
-      // DUPLICATEID is not a failure: it means that the client already retried this append on the
-      // cluster.
-      router.attempt(0, stream, "DUPLICATEID ", reply -> events += count, appending.toArray());
-      appending.clear();
-      appendingCount = 0;
+    /** Appends events atomically, or one at a time if the cluster has had some of their IDs. */
+    private void append(byte[] stream, List<List<Object>> all) throws IOException {
+      List<Object> words = new ArrayList<>();
+      for (List<Object> event : all) {
+        words.addAll(words.isEmpty() ? List.of("EVENT.APPEND", stream) : List.of("EVENT"));
+        words.addAll(event);
+      }
+      List<@Nullable Object> replies = new ArrayList<>();
+      router.attempt(0, stream, "DUPLICATEID ", replies::add, words.toArray());
       // Wait for this EVENT.APPEND to complete, so that later events cannot overtake it if it must
       // be retried.
       router.flush();
+      if (!(replies.getLast() instanceof ReplyError)) {
+        events += all.size();
+      } else if (all.size() > 1) {
+        for (List<Object> event : all) {
+          append(stream, List.of(event));
+        }
+      }
     }
   }
 }

@@ -852,6 +852,19 @@ class BackupTest extends Deployments {
 
   @Integration
   @Test
+  void reimport_completesAnAppendOfWhichTheClusterHasSomeEvents() throws IOException {
+    Hydrion source = server();
+    call(source, "EVENT.APPEND s both ID 1 EVENT only ID 2");
+    assertSucceeds(backup(source.port()));
+    Hydrion target = server();
+    call(target, "EVENT.APPEND s before EVENT both ID 1");
+    new Reimport("*", false)
+        .run(new FileDisk(), folder().resolve("shard-0.rdb"), deployment(target.port()));
+    assertThat(call(target, "EVENT.READ s")).containsOnlyOnce("both").containsOnlyOnce("only");
+  }
+
+  @Integration
+  @Test
   void reimport_hasAllEventsOfAStreamThatBeganAgainAfterAPurge() throws IOException {
     Hydrion primary = server("repl-diskless-sync-delay", "0");
     Hydrion replica = server();
