@@ -26,6 +26,7 @@ import io.hydrion.util.time.Clock;
 import io.hydrion.util.time.LogThrottle;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.channels.ClosedByInterruptException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -161,7 +162,8 @@ public final class EventService implements AutoCloseable {
 
   /** Logs that a client's operation failed because of a disk error or a corrupt file. */
   public void warn(IOException failure) {
-    if (warnings.admits()) {
+    // CLIENT KILL and a shutdown interrupt a read, which says nothing about the store.
+    if (!(failure instanceof ClosedByInterruptException) && warnings.admits()) {
       LOG.warn(
           "The event store has failed: {}. This is logged at most once a minute.",
           OsErrors.textWithFile(failure));
