@@ -32,7 +32,7 @@ public final class Partition {
   static final int BYTES_PER_SLOT = 24;
 
   /** About the heap that a small partition takes beside those, most of it for its arena. */
-  static final int BASE_BYTES = 4096;
+  static final int BASE_BYTES = 4700;
 
   /** The minimum size of a large value, which takes some milliseconds to encode. */
   private static final int LARGE = 512 * 1024;
