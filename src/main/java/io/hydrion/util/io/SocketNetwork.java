@@ -80,7 +80,7 @@ public final class SocketNetwork implements Network {
 
   private static final class SocketLink implements Link {
     /** How much is written at a time; the timeout applies to each such chunk. */
-    private static final int CHUNK = 64 * 1024;
+    private static final int CHUNK = 128 * 1024;
 
     private final Socket socket;
     private final InputStream in;
