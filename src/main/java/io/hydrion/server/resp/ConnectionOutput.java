@@ -118,6 +118,9 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   private boolean isFlushDeferred;
 
+  /** Whether {@link #close} was called. Messages that were sent before it then still go out. */
+  private volatile boolean isCloseOrdered;
+
   /**
    * Whether the client is a replica. It receives the replication stream, which must not contain
    * replies.
@@ -417,6 +420,9 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
       channel.close();
       return;
     }
+    if (isCloseOrdered) {
+      writeMessages();
+    }
     write(Unpooled.EMPTY_BUFFER, channel.newPromise().addListener(ChannelFutureListener.CLOSE));
     connection.updateReading();
     flush();
@@ -700,6 +706,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   @Override
   public void close(boolean gently) {
+    isCloseOrdered = true; // first, since a running batch finishes once the client is closing
     session.closeAfterReply(); // more input may arrive before the event loop runs its next task
     if (gently) {
       execute(this::closeGently);
@@ -711,7 +718,6 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   }
 
   private void closeGently() {
-    writeMessages();
     finish();
     if (channel.isActive() && backend.context().sessions().find(session.id()) == null) {
       // A killed client is no longer listed, but keeps its replies for as long as it does not read.
