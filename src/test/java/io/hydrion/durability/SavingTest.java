@@ -474,13 +474,13 @@ class SavingTest {
   @Test
   void sync_whoseFileCannotBeWritten_repliesWithAnError() throws Exception {
     disk.fails = true;
-    assertThat(synced()).isEqualTo("-ERR BGSAVE failed, replication can't continue\r\n");
+    assertThat(synced()).matches("-ERR BGSAVE failed, replication can't continue\r\n+");
   }
 
   @Test
   void sync_whoseFileCannotBeRead_repliesWithAnErrorOnlyBeforeTheFile() throws Exception {
     disk.bytesReadMax = GatedDisk.CANNOT_OPEN;
-    assertThat(synced()).isEqualTo("-ERR BGSAVE failed, replication can't continue\r\n");
+    assertThat(synced()).matches("-ERR BGSAVE failed, replication can't continue\r\n+");
     disk.bytesReadMax = 9;
     assertThat(synced()).matches("\\$[0-9]+\r\nREDIS0010");
   }
@@ -496,7 +496,7 @@ class SavingTest {
       client.call("SET", "key", "value");
       client.call("REPLCONF", "rdb-only", "1");
       client.send("SYNC");
-      return client.rest();
+      return client.rest().stripLeading(); // a waiting replica gets a line feed each second
     }
   }
 
